@@ -41,7 +41,7 @@ struct cust_change {
     uint64_t expected;         /* the object's revision, CUST_ABSENT or CUST_ANY */
     bool tenant_in_file;       /* PUT: its tenant is one of the configuration, and need not be stored */
     struct cust_object object; /* except in a PUT, only kind and name count */
-    /* DELETE of a tenant, from WIRE_LEVEL_SERVICE on: the value of its ROW_TOMBSTONE. With one, or with tenant_in_file,
+    /* DELETE of a tenant: the value of its ROW_TOMBSTONE. With one, or with tenant_in_file,
      * its objects may stay. With data_left it is that of its ROW_FORMER instead. */
     struct pr_slice tombstone;
 };

@@ -82,7 +82,7 @@ struct cust_domain {
     bool taken_over; /* by a proved claim, so the operator's programs may still have it under its former tenant */
 };
 
-/* What the operator has taken from a credential (rights.h), from WIRE_LEVEL_SERVICE on. */
+/* What the operator has taken from a credential (rights.h). */
 struct cust_limits {
     unsigned denied_marks;   /* enum cust_mark */
     unsigned denied_classes; /* 1 << enum mail_class */
@@ -108,14 +108,13 @@ struct cust_webhook {
     struct pr_slice *kinds; /* of events; none: all */
     size_t n_kinds;
     bool paused;
-    /* From WIRE_LEVEL_SERVICE on. */
     enum cust_format format;
     struct cust_secret authorization; /* the value of that header field; empty: none */
     uint32_t batch_events;            /* 0: as many as the format has */
     uint64_t resend;                  /* events that were set aside up to this revision are sent again */
 };
 
-/* Its name is TENANT/LABEL, and its texts are Handlebars. From WIRE_LEVEL_OUTCOMES on. */
+/* Its name is TENANT/LABEL, and its texts are Handlebars. */
 struct cust_template {
     struct pr_slice subject, text, html;
 };

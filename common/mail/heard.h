@@ -25,7 +25,7 @@ enum mail_event {
     MAIL_EVENT_REPLIED, /* by an automatic reply */
     MAIL_EVENT_SUPPRESSED,
     MAIL_EVENT_UNSUPPRESSED,
-    /* Of a sending domain, from WIRE_LEVEL_CUSTOMERS on. `remote` is the domain, `enhanced` the purpose of a record, and `diagnostic`
+    /* Of a sending domain. `remote` is the domain, `enhanced` the purpose of a record, and `diagnostic`
      * the record itself: name, type and value, with blanks between them. */
     MAIL_EVENT_DOMAIN_VERIFIED,
     MAIL_EVENT_DOMAIN_BROKEN,
@@ -33,16 +33,16 @@ enum mail_event {
     MAIL_EVENT_DOMAIN_KEY_PENDING,
     MAIL_EVENT_DOMAIN_KEY_ROTATED,
     MAIL_EVENT_DOMAIN_KEY_REMOVED,
-    /* Of a tenant or campaign, from WIRE_LEVEL_STATISTICS on. */
+    /* Of a tenant or campaign. */
     MAIL_EVENT_GUARD_SLOWED,
     MAIL_EVENT_GUARD_SUSPENDED,
     MAIL_EVENT_GUARD_LIFTED,
-    /* From WIRE_LEVEL_SERVICE on. Here and in the guard's events, `remote` is the tenant's ID. */
+    /* Here and in the guard's events, `remote` is the tenant's ID. */
     MAIL_EVENT_TENANT_SUSPENDED,
     MAIL_EVENT_TENANT_RESUMED,
     MAIL_EVENT_TENANT_DELETED, /* quiet: it closes the tenant's balance */
-    MAIL_EVENT_DOMAIN_MOVED, /* to another tenant; from WIRE_LEVEL_SERVICE on */
-    /* From WIRE_LEVEL_REFUSALS on. `reason` names the rule or limit. */
+    MAIL_EVENT_DOMAIN_MOVED, /* to another tenant */
+    /* `reason` names the rule or limit. */
     MAIL_EVENT_REFUSED,
     MAIL_EVENT_LIMIT_NEAR,
     MAIL_EVENT_LIMIT_REACHED,
@@ -64,7 +64,7 @@ static inline bool pr_mail_event_is_final(enum mail_event e)
 enum mail_cause { MAIL_CAUSE_MANUAL, MAIL_CAUSE_BOUNCE, MAIL_CAUSE_COMPLAINT, MAIL_CAUSE_UNSUBSCRIBE, MAIL_CAUSE_NR };
 extern const char *const pr_mail_cause_names[MAIL_CAUSE_NR];
 
-/* Who changes the suppression list. Stored: never reorder. All but the first are from WIRE_LEVEL_SERVICE on. */
+/* Who changes the suppression list. Stored: never reorder. */
 enum mail_authority {
     MAIL_AUTHORITY_USUAL, /* feedback, a credential with full rights, or an earlier version */
     MAIL_AUTHORITY_OPERATOR,
@@ -82,7 +82,7 @@ struct mail_heard {
     bool quiet;   /* it changes the suppression list of the shard that gets it, and is no event */
     bool look_up; /* the leader takes recipient to message_id from the log, by msg_id, group and index; if the log has forgotten the
                    * message, they stay as the ingress has read them in a signed link */
-    bool elsewhere; /* shard 0 lists it: this shard does not, and drops its copy of the entry. From WIRE_LEVEL_PLACEMENT on */
+    bool elsewhere; /* shard 0 lists it: this shard does not, and drops its copy of the entry */
     uint64_t msg_id; /* in the shard that logs the event; 0: none */
     uint8_t former_shard; /* not 0: the message was in this shard, whose heir logs the event */
     uint32_t group, index;
@@ -96,8 +96,8 @@ struct mail_heard {
     struct pr_slice enhanced, diagnostic, remote;
     struct pr_slice reason; /* type of a complaint; why an address is suppressed; whom a later bounce names, if `recipient` is empty */
     struct pr_slice orcpt;  /* from the log, like the recipient */
-    struct mail_sender_data data; /* likewise; from WIRE_LEVEL_CUSTOMERS on */
-    /* From the event `delivered`, from WIRE_LEVEL_STATISTICS on. signers: only if it names a stored sending domain. */
+    struct mail_sender_data data; /* likewise */
+    /* From the event `delivered`. signers: only if it names a stored sending domain. */
     struct pr_slice source, delivered_to, signers;
     uint64_t link_msg_id; /* the message of an unsubscribe link, in whichever shard; only on the bus */
     struct pr_slice subject; /* refused */

@@ -15,13 +15,6 @@ enum { MAIL_METADATA_MAX = 12288, MAIL_METADATA_DEPTH = 8, MAIL_TAGS_MAX = 20, M
  * too long or has a control character, or there are too many. */
 PR_MUST_USE bool pr_mail_tags_add(struct pr_slice list, struct pr_buf *tags);
 
-/* Would a scheduler before WIRE_LEVEL_CUSTOMERS ignore something that the sender has asked for? Tags do not count,
- * because 0.2.0 has accepted them. */
-static inline bool mail_needs_sender_data(const struct mail_envelope *e)
-{
-    return e->data.metadata.len + e->placeholder.len > 0 || e->lifetime_s != 0;
-}
-
 /* Writes the members "metadata" and "tags" of an open JSON object, as far as there is data. */
 void pr_mail_sender_data_json(const struct mail_sender_data *d, struct pr_buf *out);
 

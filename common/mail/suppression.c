@@ -111,6 +111,11 @@ bool pr_mail_suppression_stops(const struct mail_suppression *e, const struct ma
             names_a_tag(e->list, q->tags));
 }
 
+bool pr_mail_is_suppressible(const struct mail_envelope *e)
+{
+    return e->submitted && !pr_mail_is_bounce(e) && pr_mail_kind(e->kind)->suppressible;
+}
+
 bool pr_mail_suppression_applies(const struct mail_envelope *e, bool to_null_sender)
 {
     bool exempt = to_null_sender || e->protections != 0 ? pr_mail_is_bounce(e) : e->sender.len == 0;

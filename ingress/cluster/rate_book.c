@@ -269,7 +269,6 @@ void ing_rate_need(struct ing_rate_book *b, struct ing_rate_ask *ask, const stru
 static void need_begin(struct ing_rate_book *b, struct ing_rate_need *need, pr_mono now)
 {
     struct ing_rate_key *k = need->key;
-    uint64_t term;
     need->begun = true;
     ing_rate_key_expire(k, now);
     if (pr_list_empty(&k->waiters) && k->tokens >= need->amount) {
@@ -282,12 +281,12 @@ static void need_begin(struct ing_rate_book *b, struct ing_rate_need *need, pr_m
         /* What this lane holds counts as used, and may be the only reason why this does not fit. */
         if (pr_list_empty(&k->waiters))
             ing_rate_key_return(k);
-        enum ing_rate_tally tally = k->shard >= ING_HOMES_MAX ? ING_RATE_TALLY_OLD : b->ops->tally(b->data, k->shard, &term);
         pr_list_push_back(&k->waiters, &need->link);
-        k->probe = tally != ING_RATE_TALLY_OLD && b->shards[k->shard].silent;
+        bool has_shard = k->shard < ING_HOMES_MAX;
+        k->probe = has_shard && b->shards[k->shard].silent;
         key_news(b, k);
-        if (tally == ING_RATE_TALLY_OLD || b->shards[k->shard].silent)
-            need_alone(b, need, b->refuse && tally != ING_RATE_TALLY_OLD, now);
+        if (!has_shard || b->shards[k->shard].silent)
+            need_alone(b, need, b->refuse && has_shard, now);
     }
 }
 
@@ -408,7 +407,7 @@ static void flush_shard(struct ing_rate_book *b, uint32_t shard, pr_mono now)
     struct pr_list *news = &b->shards[shard].news;
     uint64_t term;
     size_t n = 0;
-    if (b->ops->tally(b->data, shard, &term) != ING_RATE_TALLY_OK)
+    if (!b->ops->tally(b->data, shard, &term))
         return;
     b->with_news &= ~(UINT64_C(1) << shard);
     for (struct pr_list *it; (it = pr_list_pop_front(news)) != NULL;) {
@@ -441,7 +440,7 @@ static void greet_tallies(struct ing_rate_book *b, pr_mono now)
     bool fresh[ING_HOMES_MAX] = {false}, any = false;
     uint64_t term;
     for (uint32_t s = 0; s < ING_HOMES_MAX; s++) {
-        if (b->ops->tally(b->data, s, &term) != ING_RATE_TALLY_OK || term == b->shards[s].term)
+        if (!b->ops->tally(b->data, s, &term) || term == b->shards[s].term)
             continue;
         any = fresh[s] = true;
         b->shards[s].term = term;

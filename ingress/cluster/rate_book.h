@@ -80,12 +80,11 @@ struct ing_rate_answer {
     uint64_t granted, wait_ms, level;
 };
 
-enum ing_rate_tally { ING_RATE_TALLY_NONE, ING_RATE_TALLY_OLD /* OLD: the node runs a version that cannot count */, ING_RATE_TALLY_OK };
 struct ing_rate_ops {
     /* The shard that counts a name: below ING_HOMES_MAX, the same for every lane; UINT32_MAX while unknown. */
     uint32_t (*shard)(void *data, struct pr_slice name);
-    /* The node that keeps a shard's counts now; *ret_term grows with each change. */
-    enum ing_rate_tally (*tally)(void *data, uint32_t shard, uint64_t *ret_term);
+    /* Whether a node keeps a shard's counts now; *ret_term grows with each change of that node. */
+    bool (*tally)(void *data, uint32_t shard, uint64_t *ret_term);
     /* At most ING_RATE_BATCH items, borrowed until return. A lost message is not reported. */
     void (*send)(void *data, uint32_t shard, uint64_t term, pr_mono now, const struct ing_rate_item *items, size_t n);
     void (*decided)(void *data, struct ing_rate_ask *ask);

@@ -69,10 +69,6 @@ static void go_on(struct ing_session *s, const struct ing_question *q, const str
     }
     if (v->client_name.len > 0)
         ing_set_text(&s->name, v->client_name);
-    /* An older queue node would deliver the message that is to be held. */
-    const struct ing_verdict cannot_hold = {.reply = &ing_refusals[ING_R_UNAVAILABLE].reply, .reason = ING_WHY_UNAVAILABLE};
-    if (v->reply == NULL && v->hold.len > 0 && s->ops->spool_has != NULL && !s->ops->spool_has(s->data, ING_SPOOL_HOLD))
-        v = &cannot_hold;
     keep_extras(s, v);
     if (q->stage == ING_AT_DATA && s->verb == MAIL_VERB_BDAT)
         ing_checked_bdat(s, q, v);

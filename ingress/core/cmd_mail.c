@@ -85,12 +85,6 @@ void ing_cmd_mail(struct ing_session *s, struct pr_slice args)
         ing_refuse(s, ING_AT_MAIL, ING_R_SIZE, from.path.text);
         return;
     }
-    /* An older queue node would send the message at once. */
-    bool timed = from.timing.hold_for_s != 0 || from.timing.hold_until.ms != 0 || from.timing.by_mode != MAIL_BY_NONE;
-    if (timed && s->ops->spool_has != NULL && !s->ops->spool_has(s->data, ING_SPOOL_TIMES)) {
-        ing_refuse(s, ING_AT_MAIL, ING_R_UNAVAILABLE, from.path.text);
-        return;
-    }
     struct ing_question q = {.stage = ING_AT_MAIL, .helo = s->helo, .from = &from, .bare = bare, .smtputf8 = from.smtputf8,
                              .size_bytes = from.has_size ? from.size_bytes : 0};
     ing_ask(s, &q);

@@ -86,6 +86,6 @@ void ing_session_foresee(const struct ing_session *s, struct mail_suppress_query
     ing_marks_decide(NULL, s->o->party, login, &s->o->pools, &m);
     *ret = (struct mail_suppress_query){.tenant = m.marks.of[MAIL_MARK_TENANT],
                                         .class_ = PR_MIN(ing_top_class(s), m.class_),
-                                        .individual = s->o->detects_list_mail && m.may_bypass,
+                                        .individual = m.may_bypass,
                                         .tenant_open = (ing_marks_may(s->o->party, login) & 1u << MAIL_MARK_TENANT) != 0};
 }

@@ -29,7 +29,5 @@ enum ing_refusal_id ing_tx_check_data(struct ing_session *s, const char **reterr
         return ING_R_METADATA;
     if (f->placeholder.len > 0 && !(s->o->links && pr_mail_placeholder_valid(f->placeholder)))
         return s->o->links ? ING_R_PLACEHOLDER : ING_R_NO_LINKS;
-    const struct mail_envelope asked = {.data.metadata = f->metadata, .placeholder = f->placeholder};
-    bool needs_level = mail_needs_sender_data(&asked) && s->ops->spool_has != NULL;
-    return needs_level && !s->ops->spool_has(s->data, ING_SPOOL_DATA) ? ING_R_UNAVAILABLE : ING_R_NONE;
+    return ING_R_NONE;
 }

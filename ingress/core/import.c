@@ -11,15 +11,10 @@ const struct mail_import *ing_session_import(const struct ing_session *s)
 bool ing_import_begin(struct ing_session *s, const struct mail_from *from)
 {
     static const struct mail_reply malformed = {501, "5.5.4", "Malformed XIMPORT parameter"};
-    static const struct mail_reply too_old = {451, "4.3.0", "Upgrade all schedulers before you import mail"};
     struct ing_tx *tx = s->tx;
     struct mail_import *m = pr_arena_alloc(&tx->arena, sizeof *m);
     if (!pr_mail_import_parse(from->import, &tx->arena, m)) {
         ing_refuse_reply(s, ING_AT_MAIL, ING_WHY_SYNTAX, &malformed, from->path.text);
-        return false;
-    }
-    if (s->ops->spool_has != NULL && !s->ops->spool_has(s->data, ING_SPOOL_IMPORT)) {
-        ing_refuse_reply(s, ING_AT_MAIL, ING_WHY_UNAVAILABLE, &too_old, from->path.text);
         return false;
     }
     m->is[MAIL_IMPORT_SUBMITTED] |= s->o->imports_submitted;

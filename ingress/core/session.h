@@ -111,7 +111,6 @@ struct ing_options {
     /* As ing_metadata_add_fields. NULL: such fields have no effect. */
     const char *(*add_fields)(const struct mail_listed_field *fields, struct mail_sender_data *data, struct mail_marks *said, struct pr_arena *arena);
     bool links;                                 /* unsubscribe links can be made */
-    bool detects_list_mail;
     const struct principal *party;              /* the listener; NULL: it says nothing of its mail */
     struct ing_pools pools;
     bool filtered;                 /* mail comes back from a filter, which may say by XFORWARD who submitted it */
@@ -184,9 +183,6 @@ enum ing_spool_status {
     ING_SPOOL_MAY_EXPIRE,  /* like OK, but more mail waits than daily budgets let out in its lifetime */
     ING_SPOOL_STATUS_NR,
 };
-
-/* What the queue cannot do while it has nodes of an older version. */
-enum ing_spool_feature { ING_SPOOL_TIMES, ING_SPOOL_HOLD, ING_SPOOL_DATA, ING_SPOOL_IMPORT };
 
 /* What receivers judge a message by, beside its content. */
 struct ing_author {
@@ -326,8 +322,6 @@ struct ing_ops {
     /* Could the spool take a message of this size (0: unknown) now? Asked at MAIL, before the client has sent the
      * content. */
     enum ing_spool_status (*spool_check)(void *data, uint64_t size_bytes);
-    /* May be NULL: it has every feature. */
-    bool (*spool_has)(void *data, enum ing_spool_feature feature);
     /* A body begins. *ret_id: the name for the Received header, borrowed until return. */
     enum ing_spool_status (*spool_open)(void *data, uint64_t size_bytes, struct pr_slice *ret_id);
     /* Takes a full chunk of the body. Once the header is complete it may leave the end in the buffer, with no room to spare; that

@@ -197,7 +197,7 @@ void ing_tx_decide_marks(struct ing_session *s)
     ing_marks_decide(&said, s->o->party, s->login.len > 0 ? &s->party : NULL, &s->o->pools, &tx->marked);
     const struct ing_list_signs signs = {.header = tx->header.seen,
                                          .wants_link = tx->marks != NULL && tx->marks->data.placeholder.len > 0};
-    if (s->o->detects_list_mail && ing_session_submits(s))
+    if (ing_session_submits(s))
         ing_list_mail_classify(&tx->marked, &signs);
 }
 

@@ -148,10 +148,9 @@ static bool find_link(struct inject_request *r, struct pr_slice *text)
            (r->handlebars != NULL && pr_slice_find_slice(*text, PR_SLICE_LIT("@root." INJECT_LINK_NAME)) != SIZE_MAX);
 }
 
-bool ing_inject_allow_dead_link(struct inject_request *r)
+bool ing_inject_refuse_dead_link(struct inject_request *r)
 {
-    return !r->limits.strict_placeholders ||
-           ing_inject_fail(r, 422, "the unsubscribe placeholder cannot be replaced: %s",
+    return ing_inject_fail(r, 422, "the unsubscribe placeholder cannot be replaced: %s",
                            r->limits.links ? "the header names another one" : "feedback.unsubscribe.url is not set");
 }
 
@@ -161,7 +160,7 @@ bool ing_inject_find_link(struct inject_request *r)
     struct pr_slice text = r->compose.text, html = r->compose.html;
     bool in_text = find_link(r, &text), in_html = find_link(r, &html);
     if (!ours && !r->templates)
-        return !(in_text || in_html) || ing_inject_allow_dead_link(r);
+        return !(in_text || in_html) || ing_inject_refuse_dead_link(r);
     r->compose.text = text;
     r->compose.html = html;
     r->has_link = ours && (in_text || in_html);
@@ -171,9 +170,8 @@ bool ing_inject_find_link(struct inject_request *r)
 struct pr_slice ing_inject_link_value(void *values, struct pr_slice name)
 {
     struct inject_values *v = values;
-    const struct inject_request *r = v->request;
     struct pr_slice value = ing_inject_value(values, name);
-    if (value.len == 0 && r->limits.strict_placeholders && pr_slice_iends(name, PR_SLICE_LIT("{{" INJECT_LINK_NAME)))
+    if (value.len == 0 && pr_slice_iends(name, PR_SLICE_LIT("{{" INJECT_LINK_NAME)))
         return pr_slice(NULL, 0); /* stray braces come before the link, and allow_missing would drop both */
     return ing_inject_link_in_value(v, value);
 }

@@ -105,7 +105,7 @@ bool ing_inject_read_headers(struct inject_request *r, const json_t *o, struct m
         return ing_inject_fail(r, 422, "headers must be an object of names and values");
     if (json_object_size(headers) > EXTRAS_MAX)
         return ing_inject_fail(r, 422, "headers: more than %d", EXTRAS_MAX);
-    *ret = pr_arena_zalloc(&r->arena, (json_object_size(headers) + 1) * sizeof **ret);
+    *ret = pr_arena_zalloc(&r->arena, json_object_size(headers) * sizeof **ret);
     *ret_n = 0;
     json_object_foreach (headers, key, value) {
         struct mail_extra *field = *ret + *ret_n;

@@ -2,7 +2,7 @@
  * key. It is refused before anything of it goes to the queue.
  *
  * Owns: its entries, at most INJECT_KEYS_MAX, each for INJECT_KEY_MS. Each ingress knows only the requests it has seen
- * itself. The others' are noticed by the queue, if all members of the cluster know WIRE_LEVEL_REQUEST. Thread: one at a time. */
+ * itself. The others' are noticed by the queue. Thread: one at a time. */
 #ifndef PR_INGRESS_SHELL_INJECT_KEYS_H
 #define PR_INGRESS_SHELL_INJECT_KEYS_H
 

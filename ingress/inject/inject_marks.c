@@ -102,7 +102,6 @@ bool ing_inject_decide_marks(struct inject_request *r, const struct principal *t
         if (ret->why[i] != NULL && r->said.of[i].len > 0)
             return ing_inject_fail(r, 422, "%s \"%.*s\": %s", pr_mail_mark_names[i], PR_SLICE_ARG(r->said.of[i]), ret->why[i]);
     const struct ing_list_signs signs = list_signs(r);
-    if (c->ingress.detect_list_mail)
-        ing_list_mail_classify(ret, &signs);
+    ing_list_mail_classify(ret, &signs);
     return true;
 }

@@ -65,13 +65,13 @@ bool ing_inject_find_link(struct inject_request *r);
 /* As ing_inject_value, where the link may go. A value is not a template, but it may bring a footer with the link. */
 struct pr_slice ing_inject_link_value(void *values, struct pr_slice name);
 struct pr_slice ing_inject_link_in_value(struct inject_values *v, struct pr_slice value);
-/* The message has the link's name, and no link can take its place. False: that refuses it. */
-bool ing_inject_allow_dead_link(struct inject_request *r);
+/* The message has the link's name, and no link can take its place. Returns false. */
+bool ing_inject_refuse_dead_link(struct inject_request *r);
 /* Gives the name of the link its usual spelling in a List-Unsubscribe field. False: the field is another, or lacks the name. */
 bool ing_inject_find_link_in(struct inject_request *r, struct mail_extra *field);
 bool ing_inject_field_has_link(const struct mail_extra *field);
 
-/* inject_headers.c: the member `headers` of the request or of an entry of `recipients`. The list has room for one more. */
+/* inject_headers.c: the member `headers` of the request or of an entry of `recipients`. */
 bool ing_inject_read_headers(struct inject_request *r, const json_t *o, struct mail_extra **ret, size_t *ret_n);
 /* Checks the final value of a structured field, and writes it as the header has it. */
 bool ing_inject_finish_field(struct inject_request *r, struct mail_extra *field, struct pr_arena *arena);

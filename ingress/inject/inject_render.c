@@ -61,7 +61,7 @@ static bool compose(struct inject_request *r, size_t i, const struct inject_stam
         c.subject = r->compose.subject;
     bool ok = ing_inject_fill_header(r, &v, &c, &header) && fill(r, &in_body, false, &c.text, kept ? &text : NULL) &&
               fill(r, &in_body, true, &c.html, kept ? &html : NULL);
-    ok = ok && (r->limits.links || !r->messages[i].has_link || ing_inject_allow_dead_link(r));
+    ok = ok && (r->limits.links || !r->messages[i].has_link || ing_inject_refuse_dead_link(r));
     if (ok && stamp != NULL) {
         c.to = r->messages[i].to;
         c.date = date_of(r, i, stamp);

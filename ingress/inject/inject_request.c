@@ -109,32 +109,14 @@ bool ing_inject_value_text(struct inject_request *r, const json_t *v, struct pr_
 
 /* ---- other members ---- */
 
-/* Programs written for 0.2.0 may look for this field in their mail. They send no metadata. */
-static struct mail_extra tags_field(struct inject_request *r, const json_t *tags)
-{
-    struct pr_buf words = {NULL, 0, 0};
-    size_t i;
-    json_t *value;
-    json_array_foreach(tags, i, value) {
-        pr_buf_str(&words, i > 0 ? ", " : "");
-        pr_buf_add(&words, inject_text_of(value));
-    }
-    struct mail_extra field = {.name = PR_SLICE_LIT("X-Postrider-Tags"), .value = pr_arena_dup(&r->arena, pr_buf_slice(&words))};
-    pr_buf_fini(&words);
-    return field;
-}
-
 static bool read_extras(struct inject_request *r, const json_t *o)
 {
-    const json_t *tags = ing_inject_member(o, "tags");
     struct mail_extra *list;
     size_t n;
     if (!ing_inject_read_headers(r, o, &list, &n))
         return false;
     if (!ing_inject_read_data(r, o, &r->data) || !ing_inject_read_data_fields(r, &r->data_fields))
         return false;
-    if (json_array_size(tags) > 0 && r->limits.tags_in_header && ing_inject_member(o, "metadata") == NULL)
-        list[n++] = tags_field(r, tags);
     r->compose.extras = list;
     r->compose.n_extras = n;
     return true;

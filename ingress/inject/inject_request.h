@@ -56,9 +56,7 @@ struct inject_limits {
     const struct mail_mark_fields *mark_fields; /* NULL: none */
     struct mail_timing_limits timing;
     pr_wall now;
-    bool links;          /* unsubscribe links can be made */
-    bool tags_in_header; /* as ingress.http.tags_in_header */
-    bool strict_placeholders, strict_substitutions; /* as the settings of these names */
+    bool links; /* unsubscribe links can be made */
     /* Sets the subject, text and html that the request lacks, or fails it. NULL: there are no stored templates. */
     bool (*load_template)(struct inject_request *r, struct pr_slice label);
 };

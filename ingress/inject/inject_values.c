@@ -23,8 +23,7 @@ struct pr_slice ing_inject_value(void *values, struct pr_slice name)
         found = json_object_getn(v->common, name.ptr, name.len);
     if (!json_is_string(found) && v->link && pr_slice_eq_str(name, INJECT_LINK_NAME))
         return PR_SLICE_LIT(INJECT_LINK);
-    if (!json_is_string(found) && v->allow_missing && !pr_slice_eq_str(name, INJECT_LINK_NAME) &&
-        !(v->request->limits.strict_substitutions && is_handlebars(name)))
+    if (!json_is_string(found) && v->allow_missing && !pr_slice_eq_str(name, INJECT_LINK_NAME) && !is_handlebars(name))
         return PR_SLICE_LIT("");
     return !json_is_string(found) ? pr_slice(NULL, 0) : inject_text_of(found);
 }

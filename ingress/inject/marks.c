@@ -27,7 +27,7 @@ void ing_marks_fields(const struct pr_config *c, struct mail_mark_fields *ret)
         for (size_t i = 0; i < c->ingress.mark_fields[mark].n; i++)
             pr_mail_mark_fields_add(ret, (enum mail_mark)mark, pr_slice_str(c->ingress.mark_fields[mark].names[i]));
     for (enum ing_dialect_name service = 0; service < ING_DIALECT_NR; service++)
-        if (ing_speaks(c, service) || (c->ingress.all_hosted_fields && !may_relay(c)))
+        if (ing_speaks(c, service) || !may_relay(c))
             ing_options_add_fields(service, ret);
 }
 

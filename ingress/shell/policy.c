@@ -148,7 +148,6 @@ static void set_options(struct policy *p, struct policy_listener *l)
     o->read_metadata = ing_metadata_read;
     o->add_fields = ing_metadata_add_fields;
     o->links = pr_config_makes_links(c);
-    o->detects_list_mail = c->ingress.detect_list_mail;
     o->pools = ing_marks_pools(c);
     o->asks = ing_checks_stages(c, l->conf, l->check_stages);
     o->ask_timeout_ms += ing_milters_command_ms(c, l->conf->name);

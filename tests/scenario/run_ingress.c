@@ -25,7 +25,7 @@
  *   VERDICT yes|relay|use a,b|hold WHY|no CODE STATUS TEXT|rate CODE TEXT|close CODE STATUS TEXT   the host's answer; @verdict gives it at once,
  *                     to every question
  *   VERDICT found WHAT   the core makes the verdict of what a check has found: see ingress/found.c
- *   @queue old        the queue can neither hold messages nor keep their times; @timing: FUTURERELEASE and DELIVERBY are offered
+ *   @timing yes       FUTURERELEASE and DELIVERBY are offered
  *   GIVEN UP          the host was told that nobody waits for its answer
  *   STATE name, PAUSED, READING
  *   CLOSED reason */
@@ -171,7 +171,6 @@ static void set_option(struct run *r, const char *line)
     else if (IS("requiretls")) set_ext(r, MAIL_EXT_REQUIRETLS, v);
     else if (IS("timing")) set_ext(r, MAIL_EXT_FUTURERELEASE | MAIL_EXT_DELIVERBY, v), r->o.timing.release_max_ms = 86400000;
     else if (IS("links")) r->o.links = strcmp(v, "yes") == 0;
-    else if (IS("queue")) r->old_queue = strcmp(v, "old") == 0;
     else if (IS("normalize")) r->o.line_policy = yes(v) ? MAIL_DOT_NORMALIZE : MAIL_DOT_REJECT;
     else if (IS("complete")) r->o.complete = yes(v);
     else if (IS("origin")) r->o.origin = pr_slice_str(pr_strdup(v));

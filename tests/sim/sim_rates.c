@@ -113,13 +113,13 @@ static void put(struct world *w, struct frame *f)
     w->frames[w->n_frames++] = f;
 }
 
-static enum ing_rate_tally on_tally(void *data, uint32_t shard, uint64_t *ret_term)
+static bool on_tally(void *data, uint32_t shard, uint64_t *ret_term)
 {
     const struct lane *l = data;
     if (shard >= SHARDS || l->terms[shard] == 0)
-        return ING_RATE_TALLY_NONE;
+        return false;
     *ret_term = l->terms[shard];
-    return ING_RATE_TALLY_OK;
+    return true;
 }
 
 /* Names live as long as the world, so frames may borrow them. */

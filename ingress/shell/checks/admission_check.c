@@ -12,8 +12,8 @@ struct admission_check {
 
 static unsigned stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {
-    unsigned early = 1U << (config->events.refusals ? ING_AT_RCPT : ING_AT_MAIL);
-    return 1U << ING_AT_EOD | (pr_conf_listener_auth(listener) != PR_LISTENER_AUTH_OFF ? early : 0);
+    (void)config;
+    return 1U << ING_AT_EOD | (pr_conf_listener_auth(listener) != PR_LISTENER_AUTH_OFF ? 1U << ING_AT_RCPT : 0);
 }
 
 static struct intake *intake_of(const struct check_context *x) { return ((struct admission_check *)x->state)->intake; }
@@ -34,13 +34,6 @@ static void on_decided(void *data)
     struct check_context *x = data;
     conclude(x);
     x->resume(x);
-}
-
-static struct pr_slice sender_of(const struct check_context *x)
-{
-    if (x->question->stage != ING_AT_MAIL)
-        return ing_session_sender(x->session);
-    return x->verdict.n_mailboxes > 0 ? x->verdict.mailboxes[0] : x->question->from->path.text;
 }
 
 static void stop(struct check_context *x)
@@ -67,7 +60,7 @@ static bool ask(struct check_context *x)
                                  x->policy->config,
                                  tenant,
                                  at_end ? NULL : credential,
-                                 sender_of(x),
+                                 ing_session_sender(x->session),
                                  .recipients = x->question->n_rcpts,
                                  .done = on_decided,
                                  .data = x};

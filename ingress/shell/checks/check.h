@@ -60,7 +60,8 @@ struct check_context {
 struct principal ing_check_principal(const struct check_context *x);
 /* The most urgent class that the message can turn out to have. */
 enum mail_class ing_check_top_class(const struct check_context *x);
-/* Is this the step at which limits refuse a message early? That is MAIL, or RCPT if the refusal is to be recorded. */
+/* Is this the step at which limits refuse a message early? That is MAIL, or RCPT after a login, whose refusals are
+ * recorded. */
 bool ing_check_begins_message(const struct check_context *x);
 
 /* All but stages and ask may be left out. */

@@ -31,7 +31,7 @@ enum mail_class ing_check_top_class(const struct check_context *x)
 
 bool ing_check_begins_message(const struct check_context *x)
 {
-    if (x->policy->config->events.refusals && ing_session_login(x->session).len > 0)
+    if (ing_session_login(x->session).len > 0)
         return x->question->stage == ING_AT_RCPT && x->question->n_rcpts == 0;
     return x->question->stage == ING_AT_MAIL;
 }

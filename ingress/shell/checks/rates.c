@@ -34,7 +34,7 @@ static uint32_t on_shard(void *data, struct pr_slice name)
     return is_monthly(name) ? 0 : ing_spool_rate_shard(r->worker->spool, name);
 }
 
-static enum ing_rate_tally on_tally(void *data, uint32_t shard, uint64_t *ret_term)
+static bool on_tally(void *data, uint32_t shard, uint64_t *ret_term)
 {
     const struct rates *r = data;
     return ing_spool_rate_tally(r->worker->spool, shard, ret_term);
@@ -124,8 +124,7 @@ static void check_decided(struct ing_rate_ask *ask)
 static unsigned recipient_stages(const struct pr_config *config, const struct pr_conf_listener *listener)
 {
     (void)listener;
-    unsigned rates = config->ingress.rates_of;
-    return (rates >> PR_RATE_RECIPIENTS & 1) != 0 || (rates != 0 && config->events.refusals) ? 1u << ING_AT_RCPT : 0;
+    return config->ingress.rates_of != 0 ? 1u << ING_AT_RCPT : 0;
 }
 
 static unsigned other_stages(const struct pr_config *config, const struct pr_conf_listener *listener)
@@ -153,8 +152,7 @@ static void need(struct rates *r, const struct policy *p, struct ing_rate_ask *a
 static struct ing_rate_subject subject_of(const struct check_context *x, const struct ing_question *q)
 {
     const struct principal p = ing_check_principal(x);
-    bool counts = x->policy->config->ingress.rates_by_credential || ing_session_credential(x->session) == NULL;
-    struct pr_slice tenant = counts ? p.marks.of[MAIL_MARK_TENANT] : PR_SLICE_LIT("");
+    struct pr_slice tenant = p.marks.of[MAIL_MARK_TENANT];
     return (struct ing_rate_subject){
         .client = x->client->has_addr ? x->client->addr.s6_addr : NULL,
         .trusted = x->client->trusted,

@@ -81,8 +81,7 @@ static bool ask(struct check_context *x)
         forget(x);
         return true;
     }
-    bool may_be_bounce = q->sender.len == 0 &&
-                         (ing_session_credential(x->session) == NULL || !x->policy->config->suppression.null_sender);
+    bool may_be_bounce = q->sender.len == 0 && ing_session_credential(x->session) == NULL;
     /* Of an alias for several, the queue drops those that are listed. */
     if (may_be_bounce || verdict->n_mailboxes > 1 || !ing_session_submits(x->session))
         return true;

@@ -43,7 +43,7 @@ static void conclude(struct intake *in)
                                             : ING_LIMIT_RATE;
         facts->text = by->refusal.text;
         pr_metric_add(in->worker->shared->metrics, IM_RATE_LIMITED, by->of, by->by, 0, 1);
-    } else if (in->config->events.refusals && pr_config_events_on(in->config)) {
+    } else if (pr_config_events_on(in->config)) {
         warn_of_rate(in);
     }
     in->denial = ing_admit(facts);

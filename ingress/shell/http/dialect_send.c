@@ -128,7 +128,7 @@ static void choose_key(struct sending *s, struct inject_manner *m)
         memcpy(&m->fingerprint, hash, sizeof m->fingerprint);
         m->fingerprint |= 1;
         pr_hex_encode(pr_slice(hash, sizeof hash), &s->key);
-        if (d->key.len == 0 && !m->by_address && !d->policy->config->ingress.http.deduplicate_batches) {
+        if (d->key.len == 0 && !m->by_address) {
             s->batch.key.request = m->fingerprint;
             ing_batch_begin(d->in, &s->batch);
             d->key = pr_slice_str(s->batch.key.text);
@@ -136,8 +136,7 @@ static void choose_key(struct sending *s, struct inject_manner *m)
         d->key = d->key.len > 0 && !m->by_address ? d->key : pr_buf_slice(&s->key);
         uint64_t first_ms = pr_clock_now().wall.ms - ing_inject_key_age(d);
         bool unique = m->by_address || s->batch.key.request != 0;
-        bool lasts = m->has_own_key && d->policy->config->ingress.http.remember_mailings &&
-                     json_array_size(json_object_get(s->t.request, "recipients")) > 1;
+        bool lasts = m->has_own_key && json_array_size(json_object_get(s->t.request, "recipients")) > 1;
         uint64_t period = lasts ? first_ms / WIRE_KEY_MAILING_MS : first_ms / INJECT_KEY_MS;
         (void)derive(s, d->key, UINT64_MAX - 1 - (unique ? 0 : period), id, sizeof id);
     }
@@ -152,7 +151,7 @@ static void answer(struct sending *s, struct pr_http_response *out)
     const struct inject_results *all = &s->d->results;
     if (out->status >= 400)
         return;
-    if (all->refused > 0 && !(s->d->admitted && s->d->policy->config->events.refusals)) { /* or events tell of them */
+    if (all->refused > 0 && !s->d->admitted) { /* or events tell of them */
         pr_http_error(out, 400, "partial", "%zu of %zu messages were refused, and the others are queued: %.*s",
                       all->refused, all->refused + all->accepted, PR_SLICE_ARG(pr_buf_slice(&all->text)));
         return;

@@ -295,7 +295,6 @@ static struct reading *new_reading(struct inject *in, const struct pr_http_reque
     x->known = token != NULL;
     if (x->known)
         ing_share_begin(&x->use, in->shared->shares, token->marks.of[MAIL_MARK_TENANT]);
-    x->use.unlimited = !p->config->fair_shares.mail;
     if (x->use.shares != NULL)
         note_origin(in, req, x->use.tenant);
     if (ing_share_applies(&x->use))

@@ -168,7 +168,6 @@ static bool send_one(struct delivery *d, size_t i, struct worker *w)
     pr_buf_fini(&one->suppressed); /* of an earlier try */
     *one = (struct injection){.has_token = d->key.len > 0,
                               .composed = d->request.raw.ptr == NULL,
-                              .dialect = d->manner != NULL,
                               .holder = d->token->source == PRINCIPAL_CREDENTIAL ? d->token : NULL,
                               .request = d->fingerprint,
                               .key_life = d->key_life,
@@ -250,7 +249,7 @@ struct ing_denial ing_inject_admit(struct delivery *d, size_t n, size_t n_rcpts)
     struct intake in = {.worker = d->worker,
                         .config = c,
                         .tenant = may_have_plan ? tenant : PR_SLICE_LIT(""),
-                        .credential = is_customer && c->ingress.http.whole_batches ? d->token : NULL,
+                        .credential = is_customer ? d->token : NULL,
                         .sender = d->request.sender,
                         .rates = c->ingress.rates_of != 0 ? &rates : NULL,
                         .recipients = n_rcpts,
@@ -315,9 +314,7 @@ struct inject_limits ing_inject_limits(const struct delivery *d)
     const struct pr_config *c = d->policy->config;
     return (struct inject_limits){c->ingress.message_size_max, c->ingress.recipients_max, c->ingress.hops_max,
                                   &d->policy->mark_fields, {c->queue.timing.release_max_ms, c->queue.timing.deliver_by_min_ms},
-                                  pr_clock_now().wall, pr_config_makes_links(c),
-                                  c->ingress.http.tags_in_header && d->manner == NULL && d->token != NULL && d->token->source == PRINCIPAL_TOKEN,
-                                  c->ingress.strict_placeholders, c->ingress.http.strict_substitutions, ing_inject_load_template};
+                                  pr_clock_now().wall, pr_config_makes_links(c), ing_inject_load_template};
 }
 
 static bool read_body(struct delivery *d, struct pr_slice type, struct pr_slice body, const struct params *p)
@@ -527,8 +524,7 @@ void ing_inject_deliver(struct delivery *d, struct pr_http_response *out)
     }
     if (d->manner != NULL && d->manner->test)
         return;
-    d->whole = d->policy->config->ingress.http.whole_batches && n > 1 &&
-               !pr_slice_eq_str(d->marked.marks.of[MAIL_MARK_TENANT], "default");
+    d->whole = n > 1 && !pr_slice_eq_str(d->marked.marks.of[MAIL_MARK_TENANT], "default");
     const struct inject_outcome *trouble = ing_inject_find_repeats(d);
     if (trouble != NULL) {
         pr_http_error(out, trouble->status, trouble->code, "%s", trouble->text);
@@ -586,8 +582,7 @@ static bool begin_key(struct delivery *d, struct pr_http_response *out)
     d->key_id = key_id_of(d);
     if (d->key_id == 0)
         return true;
-    if (d->policy->config->ingress.http.remember_mailings && (d->request.streamed || d->request.n_messages > 1) &&
-        (d->manner == NULL || d->manner->has_own_key))
+    if ((d->request.streamed || d->request.n_messages > 1) && (d->manner == NULL || d->manner->has_own_key))
         d->key_life = WIRE_KEY_MAILING;
     d->fingerprint = d->manner != NULL ? d->manner->fingerprint : ing_inject_request_hash(&d->request);
     pthread_mutex_lock(&d->in->lock);

@@ -78,7 +78,7 @@ struct delivery {
     size_t kept;           /* memory of the request besides its messages */
     bool no_plan;          /* found out for the present batch */
     bool parsed;           /* the request's messages are complete */
-    bool whole, admitted;  /* see ingress.http.whole_batches; the queue has taken its first message */
+    bool whole, admitted;  /* the queue takes all of it or none; it has taken its first message */
     uint64_t beside;       /* messages of the tenant's other batches, which the queue may not have counted yet */
     struct pr_buf denial;  /* the text of the last one */
     json_t *addressed;     /* its to, cc and bcc as far as they are known, in case it cannot be parsed */

@@ -42,16 +42,11 @@ static bool derive_token(const struct delivery *d, size_t i, unsigned char ret[P
 
 static const struct inject_outcome *look_up(struct delivery *d, struct token_entry *entries, size_t n, pr_mono until)
 {
-    static const struct inject_outcome too_early = {
-        422, "upgrade_unfinished",
-        "the queue cannot remember a campaign's readers yet: upgrade all schedulers, and remove rollback_to"};
     static const struct inject_outcome unsure = {
         503, "unavailable", "a part of the queue does not answer, and may have these messages already"};
     do {
         struct token_lookup l = {.entries = entries, .n = n, .life = d->key_life};
         ing_errand_tokens(d->worker, &l);
-        if (l.unsupported)
-            return d->key_life == WIRE_KEY_READER ? &too_early : NULL;
         if (!l.incomplete || (!l.moved && d->key_life != WIRE_KEY_READER))
             return NULL;
     } while (ing_inject_wait(d->in, until));

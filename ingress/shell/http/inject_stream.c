@@ -162,7 +162,7 @@ static void record_batch(struct inject_stream *s)
 /* Those who follow a refusal get no mail either, and a search must be able to say so. */
 static void record_skipped(struct inject_stream *s, struct pr_slice piece)
 {
-    if (!s->d->parsed || !s->d->policy->config->events.refusals || s->skipped > RECORDED_MAX)
+    if (!s->d->parsed || s->skipped > RECORDED_MAX)
         return;
     for (record_batch(s); piece.len > 0; record_batch(s))
         (void)ing_inject_lines_read(&s->lines, &piece);

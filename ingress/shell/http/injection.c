@@ -127,12 +127,6 @@ static void on_posted(struct worker *w, void *data)
         status = ing_spool_refuses(w->spool, in->envelope.tenant, in->envelope.class_);
     if (status == ING_SPOOL_OK && w->policy->checks.unknown)
         status = ING_SPOOL_UNAVAILABLE;
-    if (status == ING_SPOOL_OK && in->envelope.hold.len > 0 && !ing_spool_can_hold(w->spool))
-        status = ING_SPOOL_UNAVAILABLE;
-    if (status == ING_SPOOL_OK && pr_mail_is_timed(&in->envelope.timing) && !ing_spool_keeps_times(w->spool))
-        status = ING_SPOOL_UNAVAILABLE;
-    if (status == ING_SPOOL_OK && mail_needs_sender_data(&in->envelope) && !ing_spool_keeps_data(w->spool))
-        status = ING_SPOOL_UNAVAILABLE;
     if (status != ING_SPOOL_OK) {
         end(in, status);
         return;
@@ -178,7 +172,7 @@ void ing_injection_named(struct injection *in)
     struct pr_buf *scope = ing_upload_scope(in->upload, in->body.len);
     if (scope != NULL)
         ing_scope_write(in->envelope.tenant, ING_SENDER_TOKEN, in->envelope.sharer, scope);
-    if (in->lasting && ing_spool_imports(w->spool)) {
+    if (in->lasting) {
         in->envelope.imported = (struct mail_imported){.at = in->envelope.arrival, .key = pr_slice(in->token.bytes, sizeof in->token.bytes)};
         ing_upload_place(in->upload, in->envelope.imported.key);
     } else if (in->has_token && !ing_upload_bind(in->upload, &in->token, in->request, in->key_life)) {
@@ -190,7 +184,7 @@ void ing_injection_named(struct injection *in)
     const struct stage_origin origin = {.policy = w->policy, .lookups = in->names.lookups, .listener = "http", .holder = in->holder,
                                         .content_filter = in->names.lookups->content_filter, .checks = w->policy->checks.rules,
                                         .client = in->envelope.client_address, .submitted = true, .utf8 = in->envelope.smtputf8,
-                                        .composed = in->composed, .dialect = in->dialect};
+                                        .composed = in->composed};
     if (ing_stages_open(in->upload, &origin) && judge(in)) {
         feed(in);
     } else {

@@ -43,7 +43,7 @@ struct injection {
     uint32_t followers;    /* these two: see wire_enqueue_item */
     bool admitted;
     const struct principal *holder; /* as in struct stage_origin */
-    bool composed, dialect;         /* likewise */
+    bool composed;                  /* likewise */
     uint64_t timeout_ms;
     void (*done)(struct injection *in); /* called last; the worker does not use the injection afterwards */
     void *data;

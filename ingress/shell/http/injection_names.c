@@ -224,8 +224,7 @@ static void finish(void *data)
     if (n->lookups->config->ingress.hosted.n_tables > 0 && !find_ways(in, finish))
         return;
     if (in->trouble == INJECTION_OK && !in->keeps_suppressed && pr_conf_suppression_refuses(n->lookups->config) &&
-        pr_mail_suppression_applies(&in->envelope, n->lookups->config->suppression.null_sender) &&
-        !leave_out_listed(in, finish))
+        pr_mail_is_suppressible(&in->envelope) && !leave_out_listed(in, finish))
         return;
     if (in->trouble == INJECTION_NO_USER)
         in->wrong = n->next - 1;

@@ -76,7 +76,7 @@ void ing_share_end(struct share_use *u)
     *u = (struct share_use){0};
 }
 
-bool ing_share_applies(const struct share_use *u) { return u->shares != NULL && !u->unlimited && u->shares->several; }
+bool ing_share_applies(const struct share_use *u) { return u->shares != NULL && u->shares->several; }
 
 const char *ing_share_blame(const struct share_use *u, enum share_resource resource)
 {

@@ -25,7 +25,6 @@ enum { SHARE_SLICE_US = 2000 }; /* processor time is handed out in these; a clie
 struct share_use {
     struct shares *shares;
     struct pr_slice tenant; /* owned */
-    bool unlimited;         /* counted, but never refused; set it after ing_share_begin */
     uint64_t held[SHARE_HELD_NR];
     uint64_t slice_us; /* what is left of it */
     uint64_t heard;    /* by SMTP: bytes since its last accepted message */

@@ -134,6 +134,7 @@ static bool do_reserve(void *data, size_t bytes)
     return true;
 }
 
+/* It is recorded, so it waits until the recipients are known. */
 static enum ing_spool_status recent_refusal(const struct connection *c)
 {
     const struct principal *holder = ing_session_credential(c->session);
@@ -143,14 +144,10 @@ static enum ing_spool_status recent_refusal(const struct connection *c)
     return ing_spool_refuses(c->worker->spool, holder->marks.of[MAIL_MARK_TENANT], class_);
 }
 
-/* A refusal that is to be recorded waits until the recipients are known. */
 static enum ing_spool_status do_check(void *data, uint64_t size_bytes)
 {
     struct connection *c = data;
-    enum ing_spool_status refused = c->policy->config->events.refusals ? ING_SPOOL_OK : recent_refusal(c);
     (void)size_bytes;
-    if (refused != ING_SPOOL_OK)
-        return refused;
     switch (ing_spool_intake(c->worker->spool)) {
     case ING_INTAKE_OPEN:
         return budget_full(budget_of(c)) ? ING_SPOOL_MEMORY : ING_SPOOL_OK;
@@ -161,16 +158,6 @@ static enum ing_spool_status do_check(void *data, uint64_t size_bytes)
         return ING_SPOOL_DISK_FULL;
     }
     pr_unreachable();
-}
-
-static bool do_has(void *data, enum ing_spool_feature feature)
-{
-    const struct connection *c = data;
-    if (feature == ING_SPOOL_IMPORT)
-        return ing_spool_imports(c->worker->spool);
-    if (feature == ING_SPOOL_DATA)
-        return ing_spool_keeps_data(c->worker->spool);
-    return feature == ING_SPOOL_HOLD ? ing_spool_can_hold(c->worker->spool) : ing_spool_keeps_times(c->worker->spool);
 }
 
 static void set_upload(struct connection *c, struct upload *u) { c->upload = c->checks.context.upload = u; }
@@ -201,7 +188,7 @@ static enum ing_spool_status do_open(void *data, uint64_t size_bytes, struct pr_
     struct connection *c = data;
     pr_assert(c->upload == NULL);
     enum ing_spool_status status = do_check(data, size_bytes);
-    if (status == ING_SPOOL_OK && c->policy->config->events.refusals)
+    if (status == ING_SPOOL_OK)
         status = recent_refusal(c);
     if (status == ING_SPOOL_OK && c->listener->checks.unknown)
         status = ING_SPOOL_UNAVAILABLE;
@@ -384,7 +371,6 @@ const struct ing_ops ing_connection_session_ops = {
     .close = do_close,
     .reserve = do_reserve,
     .spool_check = do_check,
-    .spool_has = do_has,
     .spool_open = do_open,
     .spool_append = do_append,
     .spool_commit = do_commit,

@@ -48,7 +48,6 @@ bool ing_connection_join(struct connection *c, struct pr_slice tenant)
     }
     ing_share_end(&c->use);
     ing_share_begin(&c->use, sh->shares, tenant);
-    c->use.unlimited = !c->policy->config->fair_shares.mail;
     bool admitted = ing_share_connection(&c->use, capacity - PR_MIN(capacity, used), capacity, &larger);
     if (!admitted)
         turn_away(c);

@@ -18,7 +18,7 @@ void ing_refused_encode(const struct pr_config *c, struct mail_heard like, const
                         struct pr_buf *out)
 {
     struct pr_arena arena = {0};
-    if (!c->events.refusals || !pr_config_events_on(c))
+    if (!pr_config_events_on(c))
         return;
     like.kind = MAIL_EVENT_REFUSED;
     like.tenant = like.tenant.len > 0 ? like.tenant : PR_SLICE_LIT("default");
@@ -76,7 +76,7 @@ static void hand_over(struct spool *sp, struct pr_slice tenant, struct pr_slice 
 void ing_refused_record(struct spool *sp, struct pr_slice events)
 {
     pr_mono now = pr_clock_now().mono;
-    while (events.len > 0 && !sp->closing && sp->n_homes > 0 && ing_spool_logs_refusals(sp)) {
+    while (events.len > 0 && !sp->closing && sp->n_homes > 0) {
         struct pr_slice part = events;
         struct mail_heard h;
         do {

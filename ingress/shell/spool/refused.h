@@ -1,4 +1,4 @@
-/* refused.h - takes the events about refused mail to the event log (events.refusals). No client waits for them, and
+/* refused.h - takes the events about refused mail to the event log. No client waits for them, and
  * they are dropped beyond a tenant's share, or if no shard takes them in time.
  *
  * Thread: the spool's. Errors: none. */

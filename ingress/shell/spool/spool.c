@@ -7,7 +7,6 @@
 #include "common/sys/choices.h"
 #include "common/sys/clock.h"
 #include "common/wire/key_owners.h"
-#include "common/wire/version.h"
 #include "ingress/shell/spool/backlogs.h"
 #include "ingress/shell/spool/spool_internal.h"
 #include "ingress/shell/spool/token_lookup.h"
@@ -68,13 +67,12 @@ uint32_t ing_spool_rate_shard(const struct spool *sp, struct pr_slice name)
     return sp->n_homes == 0 ? UINT32_MAX : pr_wire_gate_shard(name, sp->n_homes);
 }
 
-enum ing_rate_tally ing_spool_rate_tally(struct spool *sp, uint32_t shard, uint64_t *ret_term)
+bool ing_spool_rate_tally(struct spool *sp, uint32_t shard, uint64_t *ret_term)
 {
-    const struct pr_link *l = ing_spool_leader(sp, shard);
-    if (l == NULL)
-        return ING_RATE_TALLY_NONE;
+    if (ing_spool_leader(sp, shard) == NULL)
+        return false;
     *ret_term = sp->book.shards.term[shard];
-    return l->counts_rates ? ING_RATE_TALLY_OK : ING_RATE_TALLY_OLD;
+    return true;
 }
 
 void ing_spool_rate_send(struct spool *sp, const struct wire_rate_req *req)
@@ -123,30 +121,6 @@ void ing_spool_notes_tick(struct spool *sp, struct pr_notes *n)
 struct pr_customers *ing_spool_customers(const struct spool *sp) { return sp->links.customers; }
 
 /* ---- messages ---- */
-
-bool ing_spool_can_hold(const struct spool *sp)
-{
-    for (uint32_t i = 0; i < sp->links.n; i++)
-        if (sp->links.links[i].up && !sp->links.links[i].holds)
-            return false;
-    return true;
-}
-
-static bool all_have_level(const struct spool *sp, uint32_t level)
-{
-    for (uint32_t i = 0; i < sp->links.n; i++)
-        if (sp->links.links[i].up && sp->links.links[i].level < level)
-            return false;
-    return true;
-}
-
-bool ing_spool_keeps_times(const struct spool *sp) { return all_have_level(sp, WIRE_LEVEL_ANYWHERE); }
-
-bool ing_spool_keeps_data(const struct spool *sp) { return all_have_level(sp, WIRE_LEVEL_CUSTOMERS); }
-
-bool ing_spool_imports(const struct spool *sp) { return all_have_level(sp, WIRE_LEVEL_STATISTICS); }
-bool ing_spool_logs_refusals(const struct spool *sp) { return all_have_level(sp, WIRE_LEVEL_REFUSALS); }
-bool ing_spool_looks_up_tokens(const struct spool *sp) { return all_have_level(sp, WIRE_LEVEL_OUTCOMES); }
 
 size_t ing_spool_pending(const struct spool *sp)
 {

@@ -78,14 +78,6 @@ size_t ing_spool_pending(const struct spool *sp);
 uint64_t ing_spool_oldest_us(const struct spool *sp);
 /* The same for the quickest of the shards that take mail, if there are any. */
 uint64_t ing_spool_quickest_us(const struct spool *sp);
-/* Can every node that is up take a message that begins on hold? An older one would send it. */
-bool ing_spool_can_hold(const struct spool *sp);
-/* The same for a message with a release or a deadline. */
-bool ing_spool_keeps_times(const struct spool *sp);
-/* The same for one with metadata, a placeholder or a lifetime. */
-bool ing_spool_keeps_data(const struct spool *sp);
-/* Likewise the arrival and the key of imported mail. */
-bool ing_spool_imports(const struct spool *sp);
 /* Call this at the end of a loop turn: sends what was gathered. */
 void ing_spool_flush(struct spool *sp);
 /* Call this about ten times a second: heartbeats, resends, silent nodes. */
@@ -93,7 +85,7 @@ void ing_spool_tick(struct spool *sp);
 
 /* The shard that counts a name, and the node that leads it (ingress/cluster/rate_book.h). */
 uint32_t ing_spool_rate_shard(const struct spool *sp, struct pr_slice name);
-enum ing_rate_tally ing_spool_rate_tally(struct spool *sp, uint32_t shard, uint64_t *ret_term);
+bool ing_spool_rate_tally(struct spool *sp, uint32_t shard, uint64_t *ret_term);
 /* The spool configures and flushes it; the caller frees it when the spool has closed. */
 struct pr_customers *ing_spool_customers(const struct spool *sp);
 /* Borrows the spool. The caller passes it the answers of on_notes, and frees it. */

@@ -156,8 +156,6 @@ struct spool {
 };
 
 /* spool.c */
-bool ing_spool_logs_refusals(const struct spool *sp);
-bool ing_spool_looks_up_tokens(const struct spool *sp);
 struct upload *ing_spool_find(struct spool *sp, const struct wire_token *token);
 /* The link to the leader of a shard, or NULL. */
 struct pr_link *ing_spool_leader(struct spool *sp, uint32_t shard);

@@ -2,7 +2,6 @@
 
 #include "common/base/alloc.h"
 #include "common/wire/cluster.h"
-#include "common/wire/version.h"
 #include "ingress/shell/spool/spool_internal.h"
 
 struct telling {
@@ -35,7 +34,7 @@ static void on_committed(void *owner, enum ing_spool_status status, struct pr_sl
     (void)id;
     pr_list_remove(&p->link);
     pr_free(p);
-    if (t->status == ING_SPOOL_OK) /* an older node calls it invalid: that passes with the upgrade */
+    if (t->status == ING_SPOOL_OK) /* a sender who is told to try again loses no unsubscribe or bounce */
         t->status = status == ING_SPOOL_INVALID ? ING_SPOOL_UNAVAILABLE : status;
     if (pr_list_empty(&t->parts))
         t->done(t->data, t->status);
@@ -65,35 +64,9 @@ bool ing_telling_add(struct telling *t, uint32_t shard, const struct mail_heard 
     return true;
 }
 
-/* For schedulers of earlier versions, where each shard has a list. */
-static bool add_to_all(struct telling *t, uint32_t shard, const struct mail_heard *h)
-{
-    uint32_t n = t->spool->n_homes;
-    for (uint32_t i = 0; i < n; i++) {
-        struct mail_heard one = *h;
-        one.quiet = h->quiet || i != shard % n;
-        if (i != shard) {
-            one.msg_id = one.group = one.index = 0;
-            one.look_up = false;
-        }
-        (void)!ing_telling_add(t, i, &one);
-    }
-    return n > 0;
-}
-
-static bool has_one_list(const struct spool *sp)
-{
-    for (uint32_t i = 0; i < sp->links.n; i++)
-        if (sp->links.links[i].up && sp->links.links[i].level < WIRE_LEVEL_PLACEMENT)
-            return false;
-    return true;
-}
-
 bool ing_telling_add_listed(struct telling *t, uint32_t shard, const struct mail_heard *h)
 {
     struct mail_heard event = *h, entry = *h;
-    if (!has_one_list(t->spool))
-        return add_to_all(t, shard, h);
     if (shard == 0)
         return ing_telling_add(t, 0, h);
     event.elsewhere = true;

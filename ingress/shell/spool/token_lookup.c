@@ -23,7 +23,6 @@ static void on_answer(void *owner, enum ing_spool_status status, struct pr_slice
     (void)id;
     pr_list_remove(&q->link);
     pr_free(q);
-    l->unsupported |= status == ING_SPOOL_INVALID;
     l->incomplete |= status != ING_SPOOL_OK;
     if (--l->waiting == 0)
         l->done(l->data);
@@ -74,9 +73,8 @@ static void ask_shard(struct spool *sp, struct question *q, uint32_t shard)
 bool ing_token_lookup_begin(struct spool *sp, struct token_lookup *l)
 {
     struct question *questions[ING_SHARDS_MAX] = {NULL};
-    l->unsupported = !ing_spool_looks_up_tokens(sp);
     l->incomplete = sp->n_homes == 0;
-    if (l->unsupported || l->incomplete)
+    if (l->incomplete)
         return false;
     l->moved = have_keys_moved(&sp->layout.key_owners, l->life);
     for (struct token_entry *e = l->entries; e < l->entries + l->n; e++) {

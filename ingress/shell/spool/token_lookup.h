@@ -25,9 +25,8 @@ struct token_lookup {
     void (*done)(void *data);
     void *data;
     /* The result. */
-    bool unsupported; /* the cluster does not keep such tokens yet */
-    bool moved;       /* all shards were asked */
-    bool incomplete;  /* one that may know some has not answered */
+    bool moved;      /* all shards were asked */
+    bool incomplete; /* one that may know some has not answered */
     /* Private. */
     bool skipped_lost;
     unsigned waiting;

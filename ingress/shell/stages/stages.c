@@ -19,8 +19,7 @@ bool ing_stages_open(struct upload *u, const struct stage_origin *origin)
         ing_upload_hash(u, (enum dkim_canon)c->dkim.body_canon);
     if (!origin->unchecked)
         ing_upload_filter(u, origin->content_filter);
-    if (c->routing.follow_changes)
-        ing_upload_listener(u, origin->listener);
+    ing_upload_listener(u, origin->listener);
     for (size_t i = 0; i < STAGE_NR; i++)
         if (types[i]->open != NULL && !types[i]->open(u, origin))
             return false;

@@ -21,7 +21,6 @@ struct stage_origin {
     bool filtered;                  /* the message returns from a content filter */
     bool imported;                  /* from another MTA; with `filtered`, that has rewritten it and made the copies */
     bool composed;                  /* we composed it from an HTTP request */
-    bool dialect;                   /* it came through a hosted service's API */
     bool own_report;                /* we wrote it */
     bool unchecked;                 /* such a report passes no filter, because it quotes what one may have refused */
 };

@@ -140,7 +140,7 @@ static void finish(struct upload_checks *c, struct pr_buf *rest)
 {
     c->stage.context->grown += (int64_t)rest->len;
     change_envelope(c);
-    if ((c->pieces.envelope.hold.len > 0 && !ing_spool_can_hold(c->stage.context->spool)) || !find_filter(c)) {
+    if (!find_filter(c)) {
         ing_upload_fail(c->stage.upload, ING_SPOOL_UNAVAILABLE);
         pr_buf_fini(rest);
     } else if (rest->len <= WIRE_CHUNK_MAX) {

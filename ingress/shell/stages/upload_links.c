@@ -12,7 +12,7 @@ struct upload_links {
     struct stage stage;
     struct mail_transcoder *searches[ING_MAILGUN_LINK_NR]; /* NULL before the first piece */
     const char *in_header;
-    bool makes_links, strict;
+    bool makes_links;
 };
 
 static struct upload_links *of(struct stage *s) { return pr_container_of(s, struct upload_links, stage); }
@@ -21,12 +21,10 @@ static bool on_open(struct upload *u, const struct stage_origin *origin)
 {
     const struct pr_config *c = origin->lookups->config;
     bool is_new = origin->submitted && !origin->imported && !origin->own_report && !origin->filtered;
-    if (!is_new || origin->composed || !ing_speaks(c, ING_MAILGUN) ||
-        !(origin->dialect || c->ingress.strict_placeholders))
+    if (!is_new || origin->composed || !ing_speaks(c, ING_MAILGUN))
         return true;
     struct upload_links *l = pr_new(struct upload_links);
     l->makes_links = pr_config_makes_links(c);
-    l->strict = c->ingress.strict_placeholders;
     ing_stage_join(&l->stage, u, &ing_stage_links);
     return true;
 }
@@ -91,12 +89,9 @@ static void on_finish(struct stage *s, const struct mail_envelope *envelope, str
             e.placeholder = pr_slice_str(link);
         stays |= !pr_slice_eq_str(e.placeholder, link);
     }
-    if (stays && l->strict) {
+    if (stays) {
         pr_buf_fini(last);
         ing_upload_later(s->upload, tell_refusal);
-    } else if (e.placeholder.len > 0 && !ing_spool_keeps_data(s->context->spool)) {
-        pr_buf_fini(last);
-        ing_upload_fail(s->upload, ING_SPOOL_UNAVAILABLE);
     } else {
         ing_stage_pass_last(s, &e, last);
     }

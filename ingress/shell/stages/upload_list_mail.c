@@ -14,7 +14,7 @@ static struct upload_list_mail *of(struct stage *s) { return pr_container_of(s, 
 
 static bool on_open(struct upload *u, const struct stage_origin *origin)
 {
-    if (!origin->submitted || !origin->lookups->config->ingress.detect_list_mail)
+    if (!origin->submitted)
         return true;
     struct upload_list_mail *l = pr_new(struct upload_list_mail);
     pr_mail_header_scan_init(&l->header);

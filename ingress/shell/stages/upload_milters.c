@@ -158,12 +158,6 @@ static void hand_over(struct upload_judge *j)
 
 /* ---- the verdict ---- */
 
-/* In the middle of an upgrade: an older scheduler would send the message. */
-static bool cannot_hold(const struct upload_judge *j)
-{
-    return ing_milters_hold(j->milters).len > 0 && !ing_milters_discards(j->milters) && !ing_spool_can_hold(j->pieces.stage.context->spool);
-}
-
 /* Call this from the loop only; it may free the upload. */
 static void tell(struct upload *u)
 {
@@ -171,8 +165,6 @@ static void tell(struct upload *u)
     const struct ing_verdict refusal = ing_milters_verdict(j->milters);
     if (refusal.reply != NULL)
         ing_upload_refuse(u, &refusal);
-    else if (cannot_hold(j))
-        ing_upload_fail(u, ING_SPOOL_UNAVAILABLE);
     else
         ing_upload_discard(u);
 }
@@ -180,7 +172,7 @@ static void tell(struct upload *u)
 /* True: the message goes on to the queue. */
 static bool passes(struct upload_judge *j)
 {
-    if (ing_milters_verdict(j->milters).reply != NULL || ing_milters_discards(j->milters) || cannot_hold(j))
+    if (ing_milters_verdict(j->milters).reply != NULL || ing_milters_discards(j->milters))
         return false;
     return change_envelope(j);
 }

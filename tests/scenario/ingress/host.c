@@ -50,12 +50,6 @@ static enum ing_spool_status on_check(void *data, uint64_t size)
     return ((struct run *)data)->check;
 }
 
-static bool on_has(void *data, enum ing_spool_feature feature)
-{
-    (void)feature;
-    return !((struct run *)data)->old_queue;
-}
-
 static enum ing_spool_status on_open(void *data, uint64_t size, struct pr_slice *ret_id)
 {
     struct run *r = data;
@@ -226,7 +220,7 @@ static void on_note(void *data, const struct ing_note *n)
 
 const struct ing_ops host_ops = {
     .send = on_send, .start_tls = on_start_tls, .pause = on_pause, .resume = on_resume, .close = on_close,
-    .reserve = on_reserve, .spool_check = on_check, .spool_has = on_has, .spool_open = on_open, .spool_append = on_append,
+    .reserve = on_reserve, .spool_check = on_check, .spool_open = on_open, .spool_append = on_append,
     .spool_commit = on_commit, .spool_abort = on_abort,
     .auth_mechanisms = on_mechanisms, .auth_start = on_auth_start, .auth_respond = on_auth_respond,
     .auth_abort = on_auth_abort, .ask = on_ask, .ask_abort = on_ask_abort, .note = on_note,

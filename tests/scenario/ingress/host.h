@@ -16,7 +16,7 @@ struct run {
     struct ing_relay *relay;
     struct ing_peer peer;
     struct ing_session *s;
-    bool whole_only, auto_commit, old_queue;
+    bool whole_only, auto_commit;
 
     struct pr_buf burst, said, body, expected;
     struct pr_buf envelope, protocol, passed_over;

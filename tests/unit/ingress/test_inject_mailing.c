@@ -8,8 +8,7 @@
 
 #include "ingress/inject/inject_lines.h"
 
-static const struct inject_limits limits = {
-    .message_size_max = 1 << 20, .recipients_max = 5, .hops_max = 100, .tags_in_header = true};
+static const struct inject_limits limits = {.message_size_max = 1 << 20, .recipients_max = 5, .hops_max = 100};
 
 #define HEAD "{\"from\":\"a@b.test\",\"subject\":\"{{n}}\",\"text\":\"x\"}"
 #define ANN "{\"to\":\"ann@d.test\",\"substitutions\":{\"n\":1}}"
@@ -129,7 +128,6 @@ static void test_header_fields(void **state)
     (void)state;
     renders("\"from\":\"a@b.test\",\"headers\":{\"X-A\":\"{{n}}\"}", "1", "\r\nX-A: {{n}}\r\n");
     renders(ON "\"headers\":{\"X-A\":\"{{n}}\"}", "\xc3\xbc", "\r\nX-A: =?utf-8?B?w7w=?=\r\n");
-    renders(ON "\"tags\":[\"{{n}}\"]", "1", "Tags: {{n}}\r\n");
     renders(ON "\"subject\":\"\"", "x <e@vil.test>, y", "From: \"x <e@vil.test>, y\" <a@b.test>\r\n");
     renders(ON "\"subject\":\"\"", "x\\r\\nBcc: e@vil.test", "from: a substitution contains a line break");
     renders(ON "\"reply_to\":\"r+{{n}}@b.test\"", "7", "\r\nReply-To: r+7@b.test\r\n");

@@ -14,12 +14,12 @@ static uint32_t on_shard(void *data, struct pr_slice name)
     return ING_HOMES_MAX - 1;
 }
 
-static enum ing_rate_tally on_tally(void *data, uint32_t shard, uint64_t *ret_term)
+static bool on_tally(void *data, uint32_t shard, uint64_t *ret_term)
 {
     (void)data;
     (void)shard;
     *ret_term = 0;
-    return ING_RATE_TALLY_NONE;
+    return false;
 }
 
 static void on_send(void *data, uint32_t shard, uint64_t term, pr_mono now, const struct ing_rate_item *items, size_t n)
@@ -68,11 +68,11 @@ struct tally {
     unsigned decided;
 };
 
-static enum ing_rate_tally on_good_tally(void *data, uint32_t shard, uint64_t *ret_term)
+static bool on_good_tally(void *data, uint32_t shard, uint64_t *ret_term)
 {
     (void)data;
     *ret_term = 1;
-    return shard == ING_HOMES_MAX - 1 ? ING_RATE_TALLY_OK : ING_RATE_TALLY_NONE;
+    return shard == ING_HOMES_MAX - 1;
 }
 
 /* As scheduler/gate/rate_count.c. */
