@@ -20,7 +20,6 @@
 #include "common/base/json.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
-#include "scheduler/member/level.h"
 
 enum { PIECE_BYTES = BACKUP_PIECE_BYTES, IDLE_S = 600, LOOK_MS = 60 * 1000, ID_LEN = 16 };
 
@@ -71,7 +70,7 @@ static void make(struct node *n, uint32_t shard, uint64_t applied, struct pr_htt
         struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
         pr_json(&out->body, J_OPEN_OBJECT(NULL), J_STR("id", id), J_UINT("shard", shard), J_UINT("shards", n->replicas.end),
                 J_UINT("applied", r->snapshot.applied), J_HEX("cluster", map != NULL ? map->c.cluster_id : n->identity.cluster_id),
-                J_IF(n->join == NULL && n->lone_level > LEVEL_OF_0_3, J_UINT("level", n->lone_level)), J_OPEN_ARRAY("files"));
+                J_IF(n->join == NULL, J_UINT("level", n->lone_level)), J_OPEN_ARRAY("files"));
         sched_cluster_map_unref(map);
         rc = list_files(pr_buf_cstr(&path), &out->body);
         pr_json(&out->body, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);

@@ -4,7 +4,6 @@
 
 #include "common/base/json.h"
 #include "common/json/tree.h"
-#include "common/wire/version.h"
 #include "scheduler/api/routes/routes.h"
 #include "scheduler/backup/backups.h"
 
@@ -98,8 +97,6 @@ void sched_api_backups_start(void *data, const struct pr_http_request *req, stru
         pr_http_error(out, 503, "no_queue", "this node is starting, or has no place in a cluster yet");
     } else if (!options.rescue && !sched_replicas_leads(&n->replicas, 0)) {
         sched_api_say_leader(n, 0, out);
-    } else if ((options.repair || undo != NULL) && !sched_node_may_use(n, WIRE_LEVEL_OUTCOMES)) {
-        pr_http_error(out, 409, "not_yet", "finish the upgrade first: upgrade all schedulers, and remove rollback_to");
     } else if ((request = sched_backups_request(x, options)) == 0) {
         pr_http_error(out, 409, "busy", "another request waits for the running backup: try again when it has begun");
     } else {

@@ -7,7 +7,6 @@
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/json/tree.h"
-#include "common/wire/version.h"
 #include "scheduler/api/api.h"
 #include "scheduler/backup/saved_keys.h"
 #include "scheduler/shard/customers.h"
@@ -87,14 +86,6 @@ void sched_api_master_keys(void *data, const struct pr_http_request *req, struct
 
 /* ---- changes ---- */
 
-static int rotate_key(struct node *n, uint64_t *ret_id, struct pr_buf *reterr)
-{
-    struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
-    bool known = n->join == NULL || (map != NULL && map->c.feature_level >= WIRE_LEVEL_CUSTOMERS);
-    sched_cluster_map_unref(map);
-    return known ? sched_keyring_rotate(n->keyring, ret_id, reterr) : PR_EVERSION;
-}
-
 static int remove_unused(struct node *n, uint64_t id, struct pr_buf *reterr)
 {
     struct secret_census *census = pr_new(struct secret_census);
@@ -113,7 +104,7 @@ static void edit_keys(struct node *n, const struct pr_http_request *req, const j
     struct pr_buf why = {0};
     char text[17];
     bool removes = id != 0;
-    int rc = removes ? remove_unused(n, id, &why) : rotate_key(n, &id, &why);
+    int rc = removes ? remove_unused(n, id, &why) : sched_keyring_rotate(n->keyring, &id, &why);
     if (rc == 0)
         pr_json(&out->body, J_OBJECT(NULL, J_HEX("id", id)), J_END_LINE);
     else if (why.len == 0)

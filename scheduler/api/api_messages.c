@@ -25,7 +25,7 @@ static const char *find_cause(struct node *n, const struct pr_config *c, const s
                               const struct mail_rcpt *r)
 {
     const struct mail_suppress_rules rules = pr_conf_suppression_rules(c);
-    bool applies = pr_conf_suppression_on(c) && pr_mail_suppression_applies(&row->envelope, c->suppression.null_sender);
+    bool applies = pr_conf_suppression_on(c) && pr_mail_is_suppressible(&row->envelope);
     if (!applies || r->status != MAIL_RCPT_PENDING)
         return NULL;
     const struct list_facts list = sched_list_facts(&n->replicas);

@@ -207,10 +207,6 @@ void sched_api_error_reply(struct pr_http_response *out, int rc)
         {PR_ETIMEOUT, 504, "timeout"},        {PR_EPARSE, 400, "bad_request"},   {PR_ECONFLICT, 409, "conflict"},
         {PR_EUNKNOWN, 503, "outcome_unknown"}, {PR_EAGAIN, 503, "busy"}, {PR_EUNAVAIL, 503, "unavailable"},
     };
-    if (rc == PR_EVERSION) {
-        pr_http_error(out, 409, "not_yet", "this needs a finished upgrade: upgrade all schedulers, and remove rollback_to");
-        return;
-    }
     for (size_t i = 0; i < PR_ARRAY_LEN(table); i++)
         if (table[i].rc == rc) {
             pr_http_error(out, table[i].status, table[i].code, "%s", pr_strerror(rc));

@@ -1,7 +1,7 @@
 /* GET and POST /api/v1/suppressions. Every node has the list, in its replica of shard 0, so it reads alone. A change becomes events in shard 0;
  * the answer waits until the leaders of all shards have confirmed it.
  *
- * While shard 0 has no leader, and below WIRE_LEVEL_PLACEMENT, a change goes to a shard that this node leads and spreads from its event log. */
+ * While shard 0 has no leader, a change goes to a shard that this node leads and spreads from its event log. */
 #include <inttypes.h>
 #include <jansson.h>
 
@@ -50,14 +50,14 @@ static struct list_facts await_list(struct node *n)
     struct list_facts f;
     do
         f = sched_list_facts(&n->replicas);
-    while (f.shared && f.state == FRESHNESS_BEHIND && !n->stopping && pr_wait_pause(&wait));
+    while (f.state == FRESHNESS_BEHIND && !n->stopping && pr_wait_pause(&wait));
     return f;
 }
 
 /* True if the request has its answer: that of the leader of shard 0, or an error. */
 static bool ask_leader_instead(struct node *n, const struct list_facts *f, const struct pr_http_request *req, struct pr_http_response *out)
 {
-    if (!f->shared || (sched_list_usable(f) && sched_replicas_has(&n->replicas, 0)))
+    if (sched_list_usable(f) && sched_replicas_has(&n->replicas, 0))
         return false;
     if (n->join == NULL)
         sched_api_error_reply(out, PR_EUNAVAIL);
@@ -171,12 +171,11 @@ static void plain_text(struct pr_slice text, struct pr_buf *out)
         pr_buf_char(out, pr_lower(text.ptr[i]));
 }
 
-static int write_list(struct node *n, bool shared, struct pr_slice address, struct listing *l, struct pr_buf *cursor)
+static int write_list(struct node *n, struct pr_slice address, struct listing *l, struct pr_buf *cursor)
 {
-    uint32_t led = shared ? UINT32_MAX : led_shard(n);
-    if (led == UINT32_MAX && !sched_replicas_has(&n->replicas, 0))
+    if (!sched_replicas_has(&n->replicas, 0))
         return PR_EUNAVAIL;
-    struct shard *s = n->replicas.of[led == UINT32_MAX ? 0 : led];
+    struct shard *s = n->replicas.of[0];
     struct suppress_counts counts;
     uint64_t total = 0;
     l->ahead_ms = sched_shard_ahead_ms(s);
@@ -220,8 +219,8 @@ void sched_api_suppressions(void *data, const struct pr_http_request *req, struc
     else if (!read_cursor(data, req, &cursor))
         pr_http_error(out, 400, "bad_cursor", "cursor is the \"next\" of an earlier answer");
     else if (!ask_leader_instead(data, &facts, req, out))
-        rc = write_list(data, facts.shared, pr_slice_str(address), &l, &cursor);
-    if (facts.shared && facts.state == FRESHNESS_UNLED)
+        rc = write_list(data, pr_slice_str(address), &l, &cursor);
+    if (facts.state == FRESHNESS_UNLED)
         sched_api_name_unconfirmed(req, 0);
     if (rc != 0) {
         pr_buf_clear(&out->body);
@@ -477,30 +476,10 @@ static int commit(struct node *n, uint32_t shard, struct change *c)
     return 0;
 }
 
-/* False: a shard has no leader, or is far behind. It will catch up. */
-static bool wait_until_read(struct node *n, uint32_t shard)
-{
-    struct event_head head;
-    const struct pr_wait wait = pr_wait_begin(APPLIED_MS);
-    if (pr_events_head(sched_shard_stage(n->replicas.of[shard]), &head) != 0)
-        return false;
-    for (uint32_t i = 0; i < n->replicas.end;) {
-        struct event_position p;
-        if (i == shard || !sched_replicas_has(&n->replicas, i) ||
-            (sched_position_read(n->replicas.of[i], POSITION_OF_SUPPRESSION, &p) == 0 && p.next[shard] >= head.next))
-            i++;
-        else if (n->stopping || !pr_wait_pause(&wait))
-            return false;
-    }
-    return true;
-}
-
 static bool is_everywhere(struct node *n, const struct pr_http_request *req, uint32_t shard, const struct change *c)
 {
     if (c->dry_run || c->n_changed == 0)
         return true;
-    if (!c->facts.shared)
-        return wait_until_read(n, shard);
     if (shard == 0)
         return sched_api_await_in_force(n, req, (struct committed_change){CHANGE_SUPPRESSIONS, .revision = c->index});
     sched_api_name_unconfirmed(req, 0);
@@ -561,10 +540,10 @@ static void change_list(struct node *n, uint32_t shard, const struct pr_http_req
 {
     const json_t *addresses = json_object_get(c->body, "addresses");
     struct event_head head;
-    c->shard = n->replicas.of[c->facts.shared ? 0 : shard];
+    c->shard = n->replicas.of[0];
     int rc = pr_events_head(sched_shard_stage(n->replicas.of[shard]), &head);
     if (rc == 0 && !head.on) {
-        pr_http_error(out, 503, "no_log", "the event log is not on yet: try again, or finish the upgrade of all members first");
+        pr_http_error(out, 503, "no_log", "the event log is not on yet: try again");
         return;
     }
     if (rc == 0)
@@ -624,7 +603,7 @@ void sched_api_suppress(void *data, const struct pr_http_request *req, struct pr
                        .by_operator = json_is_true(json_object_get(body, "by_operator")),
                        .dry_run = json_is_true(json_object_get(body, "dry_run"))};
     size_t count = json_array_size(json_object_get(body, "addresses"));
-    uint32_t shard = c.facts.shared && c.facts.state != FRESHNESS_UNLED ? 0 : led_shard(n);
+    uint32_t shard = c.facts.state != FRESHNESS_UNLED ? 0 : led_shard(n);
     if (!c.removes && strcmp(pr_tree_text(body, "action"), "add") != 0)
         pr_http_error(out, 400, "bad_action", "action must be add or remove");
     else if (count == 0 || count > ADDRESSES_MAX)

@@ -132,9 +132,9 @@ static bool await_leaders(struct node *n, uint64_t record, struct pr_wait *wait)
 
 static void await_members(struct node *n, uint64_t revision, struct pr_wait *wait)
 {
-    if (n->join == NULL || revision == 0 || !sched_node_may_use(n, WIRE_LEVEL_PLACEMENT))
+    struct cluster_map *map = n->join == NULL || revision == 0 ? NULL : sched_join_known(n->join);
+    if (map == NULL)
         return;
-    struct cluster_map *map = sched_join_known(n->join);
     struct question asked[WIRE_MEMBERS_MAX];
     const size_t count = map->c.n;
     begin_step(wait);
@@ -205,7 +205,7 @@ int sched_api_catch_up(struct node *n)
 {
     const struct pr_wait wait = pr_wait_begin(CONFIRM_MS);
     uint64_t index = 0;
-    if (n->join == NULL || !sched_node_may_use(n, WIRE_LEVEL_PLACEMENT))
+    if (n->join == NULL)
         return 0;
     if (n->writes == NULL || sched_customers_facts(n->customers).state == FRESHNESS_UNLED)
         return PR_EAGAIN;

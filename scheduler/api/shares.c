@@ -51,14 +51,6 @@ void sched_shares_free(struct api_shares *s)
     pr_free(s);
 }
 
-static bool is_on(struct node *n)
-{
-    struct pr_config *c = sched_node_config(n);
-    bool on = c->fair_shares.admin_api;
-    pr_config_unref(c);
-    return on;
-}
-
 static bool has_one_tenant(struct node *n)
 {
     struct cust_totals totals;
@@ -74,7 +66,7 @@ static bool has_one_tenant(struct node *n)
 
 struct pr_slice sched_shares_user(struct node *n, struct pr_slice caller)
 {
-    return caller.len == 0 || !is_on(n) || has_one_tenant(n) ? PR_SLICE_LIT("") : caller;
+    return caller.len == 0 || has_one_tenant(n) ? PR_SLICE_LIT("") : caller;
 }
 
 static bool is_for_api(void *data, const struct pr_http_request *req)
@@ -93,8 +85,8 @@ static void identify(void *data, const struct pr_http_request *req, struct pr_ht
     sched_api_caller(n, req, &c);
     if (c.wrong_token)
         sched_tenant_guess(n, sched_api_bearer(req), &ret->tenant);
-    if (ret->tenant.len > 0 || !is_on(n))
-        n->shares->budget.unlimited = !is_on(n) || has_one_tenant(n);
+    if (ret->tenant.len > 0)
+        n->shares->budget.unlimited = has_one_tenant(n);
     if (ret->tenant.len == 0 && c.role == API_OPEN && is_for_api(n, req))
         pr_buf_str(&ret->tenant, "(unknown)");
     ret->hop = sched_forward_hop(req);
@@ -127,7 +119,7 @@ bool sched_shares_refuse_change(struct node *n, const struct pr_http_request *re
 bool sched_shares_admit_object(struct node *n, struct pr_slice caller, enum cust_kind kind, size_t held)
 {
     struct cust_totals totals;
-    if (caller.len == 0 || held < OBJECTS_PER_TENANT || !is_on(n) || sched_customers_totals(n->customers, &totals) != 0)
+    if (caller.len == 0 || held < OBJECTS_PER_TENANT || sched_customers_totals(n->customers, &totals) != 0)
         return true;
     uint64_t capacity = OBJECTS + totals.count[CUST_TENANT] * OBJECTS_PER_TENANT;
     if (held < pr_fair_limit(capacity - PR_MIN(capacity, totals.count[kind]), capacity))
@@ -163,5 +155,5 @@ bool sched_shares_admit_retry(const struct pr_config *c, const struct api_row *r
     uint64_t due_ms = PR_MAX(row->msg.received_ms, row->envelope.timing.release.ms);
     for (size_t i = 0; i + EXTRA_ATTEMPTS < row->attempts && c->queue.n_retry > 0; i++)
         due_ms += c->queue.retry_ms[PR_MIN(i, c->queue.n_retry - 1)];
-    return !c->fair_shares.admin_api || row->attempts <= EXTRA_ATTEMPTS || due_ms <= now.ms;
+    return row->attempts <= EXTRA_ATTEMPTS || due_ms <= now.ms;
 }

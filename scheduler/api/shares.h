@@ -12,7 +12,7 @@ void sched_shares_free(struct api_shares *s);
 /* Completes the options of a listener. */
 void sched_shares_apply(struct api_shares *s, struct pr_http_options *o);
 
-/* The caller if it has to share; empty for an operator, for the only tenant, and without fair_shares.admin_api. */
+/* The caller if it has to share; empty for an operator, and for the only tenant. */
 struct pr_slice sched_shares_user(struct node *n, struct pr_slice caller);
 /* Counts a request that changes or verifies a stored object. True after an error reply. */
 bool sched_shares_refuse_change(struct node *n, const struct pr_http_request *req, const struct api_operation *op,

@@ -7,7 +7,6 @@
 
 const char *const sched_copy_state_names[COPY_STATE_NR] = {"unknown", "current", "behind", "silent", "adding", "going"};
 
-/* Below WIRE_LEVEL_PLACEMENT the directory has no reports. */
 static bool report_of(struct node *n, uint32_t shard, uint64_t leader, struct wire_shard_report *ret)
 {
     if (leader == 0)

@@ -365,8 +365,7 @@ static bool take_due(struct backups *x)
         return true;
     if (sched_backup_is_due(newest_s, x->follower.config->backup.every_ms / 1000, now.wall.ms / 1000))
         x->repairs = 0;
-    else if (x->audited.gap && x->follower.config->backup.fencing &&
-             sched_backup_may_repair(newest_s, x->repairs, now.wall.ms / 1000))
+    else if (x->audited.gap && sched_backup_may_repair(newest_s, x->repairs, now.wall.ms / 1000))
         x->repairs++;
     else
         return false;

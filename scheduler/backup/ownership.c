@@ -89,7 +89,7 @@ static int claim_storage(const struct ownership *o, bool fenced, struct pr_buf *
         pr_buf_str(why, "the storage belongs to another cluster, so this one was not reverted: see postrider status");
         return PR_ECONFLICT;
     }
-    if (overrules && o->follower->config->backup.fencing)
+    if (overrules)
         PR_TRY(check_unused(o, owner, why));
     PR_TRY(pr_catalog_set_owner(o->storage, o->n->cluster_id, find_source(o, owner), why));
     return update_fence(o, overrules, why);

@@ -39,7 +39,7 @@ int sched_backup_repair(const struct ownership *o, struct pr_bits shards, struct
 {
     const uint64_t epoch = sched_ownership_repaired_ms(o);
     if (epoch == 0) {
-        pr_buf_str(reterr, "backup.fencing has not paused this queue, so there is nothing to repair");
+        pr_buf_str(reterr, "this queue was not paused as reverted, so there is nothing to repair");
         return PR_ENOTFOUND;
     }
     PR_TRY(sched_restore_master_keys(o->follower->config, o->storage, PR_SLICE_LIT(""), reterr));

@@ -1,5 +1,5 @@
 /* All mail to one address in one list, and the suppressions that stop more. */
-import { call, h, moment, state, table } from './base.js';
+import { call, h, moment, table } from './base.js';
 import { allPages } from './csv.js';
 import { query, tag } from './objects.js';
 import { askRemoval } from './suppressions.js';
@@ -57,7 +57,5 @@ export function mailList(page, idCell) {
     rows.length
       ? table('cards', [['Time'], ['Tenant'], ['Subject'], ['Outcome'], ['Message']], rows, page.whole)
       : h('p', { class: 'empty' }, 'No mail matches.'),
-    !page.refusals &&
-      h('p', { class: 'why' }, `Refused mail is not recorded${state.customer ? '' : ' (events.refusals)'}.`),
   );
 }

@@ -66,7 +66,7 @@ static void on_answers(void *data)
     struct domain_step step = {.domain = &check->domain, .now = pr_clock_now().wall, .arena = &check->arena};
     pr_domain_judge(&rules, &check->sight, &step);
     bool proved = check->domain.as_domain.state == CUST_DOMAIN_VERIFIED;
-    check->rc = proved ? sched_domain_note_holder(check->node->customers, check->config, &check->holder) : 0;
+    check->rc = proved ? sched_domain_note_holder(check->node->customers, &check->holder) : 0;
     if (check->rc == 0)
         check->rc = sched_domain_store(check->node, &step);
     pr_buf_fini(&step.events);
@@ -87,7 +87,7 @@ int sched_domain_check_start(struct domain_check *check, struct pr_config *c, st
     check->began = pr_clock_now().mono;
     check->answers = pr_answers_new(resolver, QUESTIONS_MAX);
     const struct cust_object domain = pr_cust_plain(&check->domain);
-    if (c->customers.protect_domains && pr_cust_is_claim(&check->domain)) {
+    if (pr_cust_is_claim(&check->domain)) {
         int found = sched_customers_get(customers, CUST_DOMAIN, domain.name, &check->arena, &check->holder);
         PR_TRY(found == PR_ENOTFOUND ? 0 : found);
     }

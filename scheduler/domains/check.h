@@ -27,7 +27,7 @@ struct domain_check {
     struct pr_config *config;
     struct pr_arena arena;
     struct domain_wanted wanted;
-    struct cust_object holder; /* of the domain that this claims, with customers.protect_domains */
+    struct cust_object holder; /* of the domain that this claims */
     struct pr_answers *answers;
 };
 

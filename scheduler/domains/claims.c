@@ -31,9 +31,9 @@ int sched_domain_claims(struct customers *c, struct pr_slice domain, struct pr_a
     return 0;
 }
 
-int sched_domain_note_holder(struct customers *c, const struct pr_config *config, const struct cust_object *o)
+int sched_domain_note_holder(struct customers *c, const struct cust_object *o)
 {
-    if (!config->customers.protect_domains || o->kind != CUST_DOMAIN || o->as_domain.state == CUST_DOMAIN_PENDING)
+    if (o->kind != CUST_DOMAIN || o->as_domain.state == CUST_DOMAIN_PENDING)
         return 0;
     return sched_customers_note_holder(c, o);
 }

@@ -4,7 +4,6 @@
 #ifndef PR_SCHEDULER_DOMAINS_CLAIMS_H
 #define PR_SCHEDULER_DOMAINS_CLAIMS_H
 
-#include "common/conf/config.h"
 #include "common/customers/claim.h"
 #include "scheduler/shard/customers.h"
 
@@ -16,7 +15,6 @@ PR_MUST_USE int sched_domain_claims(struct customers *c, struct pr_slice domain,
                                     struct cust_page *ret);
 
 /* Call before an object leaves its tenant. Of a proved domain, it records whose suppressions go on applying. */
-PR_MUST_USE int sched_domain_note_holder(struct customers *c, const struct pr_config *config,
-                                         const struct cust_object *o);
+PR_MUST_USE int sched_domain_note_holder(struct customers *c, const struct cust_object *o);
 
 #endif

@@ -18,8 +18,7 @@ static int commit(const struct event_node *n, const struct wire_edit *e, struct 
     const struct cmd c = pr_erasure_command(e, arena);
     pr_mono until = pr_mono_add(pr_clock_now().mono, timeout_ms);
     uint64_t index;
-    int rc = sched_write(n->writes, 0, &c, timeout_ms, &index);
-    PR_TRY(rc == PR_EPARSE ? PR_EVERSION : rc); /* an older leader cannot read the command */
+    PR_TRY(sched_write(n->writes, 0, &c, timeout_ms, &index));
     while (sched_list_facts(n->shards).applied < index) {
         if (pr_clock_now().mono.ms >= until.ms)
             return PR_EAGAIN;

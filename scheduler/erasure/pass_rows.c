@@ -119,7 +119,7 @@ static bool edit_entry(struct pass *p, struct mail_suppression e, struct pr_buf 
     (void)sched_match_count(m, ERASED_SUPPRESSIONS, !e.removed);
     e.reason.len = 0;
     add_item(&e, true, items);
-    if (deleted && !(p->config->customers.protect_domains && m->key.len > 0 && pr_mail_cause_is_opt_out(e.cause)))
+    if (deleted && !(m->key.len > 0 && pr_mail_cause_is_opt_out(e.cause)))
         return false;
     if (deleted)
         e.tenant = pr_arena_format(&p->arena, "%.*s" MAIL_DELETED_TENANT, PR_SLICE_ARG(e.tenant));

@@ -99,7 +99,7 @@ static void fail(struct run *r, const char *why, uint64_t asked_ms)
 static void fail_with(struct run *r, const char *what, int rc)
 {
     char why[200];
-    (void)snprintf(why, sizeof why, "%s: %s", what, rc == PR_EVERSION ? "a member of the cluster has to be upgraded first" : pr_strerror(rc));
+    (void)snprintf(why, sizeof why, "%s: %s", what, pr_strerror(rc));
     fail(r, why, 0);
 }
 

@@ -34,10 +34,8 @@ static struct slowest slowest_of_ours(struct replicas *shards, const struct pr_c
     struct slowest s = {UINT64_MAX, NULL};
     if (c->statistics.enabled)
         consider(shards, 0, POSITION_OF_STATISTICS, shard, &s);
-    bool one_list = sched_list_facts(shards).shared;
-    for (uint32_t i = 0; pr_conf_suppression_on(c) && i < shards->end; i++)
-        if (i == shard || !one_list)
-            consider(shards, i, POSITION_OF_SUPPRESSION, shard, &s);
+    if (pr_conf_suppression_on(c))
+        consider(shards, shard, POSITION_OF_SUPPRESSION, shard, &s);
     return s;
 }
 

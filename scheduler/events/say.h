@@ -1,6 +1,6 @@
 /* say.h - commits something in a shard that this node leads, from a thread that may wait.
  *
- * Errors: PR_ENOTLEADER; PR_EVERSION: a member is too old; PR_ETOOBIG; PR_ETIMEOUT, PR_EUNKNOWN: it may be committed all the same. */
+ * Errors: PR_ENOTLEADER; PR_ETOOBIG; PR_ETIMEOUT, PR_EUNKNOWN: it may be committed all the same. */
 #ifndef PR_SCHEDULER_EVENTS_SAY_H
 #define PR_SCHEDULER_EVENTS_SAY_H
 

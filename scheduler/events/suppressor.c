@@ -1,8 +1,8 @@
 /* Each shard has a position of its own. What follows from the events is committed first, as quiet items, and the position afterwards. After a
  * failure between the two the items come again, which changes nothing, because each has the time of its event.
  *
- * Below WIRE_LEVEL_PLACEMENT each shard has a whole list, fed from the logs of all shards. Then the feeding goes on from the shard's position in
- * its own log, and the mover takes to shard 0 what was read before. */
+ * In the data of 0.2.0 each shard has a whole list, fed from the logs of all shards. The feeding goes on from the
+ * shard's position in its own log, and the mover takes to shard 0 what was read before. */
 #include "scheduler/events/suppressor.h"
 
 #include "common/base/alloc.h"
@@ -50,8 +50,7 @@ struct suppressor {
 
     /* Of the thread. */
     struct pr_buf items;
-    bool shared; /* there is one list, in shard 0 */
-    uint32_t shard, list; /* whose position is being moved, and whose list gets the items */
+    uint32_t shard; /* whose position is being moved */
     struct fed_list lists[WIRE_SHARDS_MAX];
 };
 
@@ -72,7 +71,7 @@ static bool learn_bounce(const struct suppressor *x, const struct event *e, stru
 {
     const struct pr_conf_suppression *c = &x->follower.config->suppression;
     struct pr_conf_suppress_cause how = c->bounce;
-    if (e->kind == MAIL_EVENT_BOUNCED && !pr_mail_suppression_applies(e->envelope, c->null_sender))
+    if (e->kind == MAIL_EVENT_BOUNCED && !pr_mail_is_suppressible(e->envelope))
         return false;
     enum pr_failure failure = sched_event_failure(x->follower.rules, e);
     if (failure == PR_FAILURE_BAD_DOMAIN && e->kind == MAIL_EVENT_BOUNCED && (e->code == 0 || e->remote.len == 0))
@@ -85,7 +84,7 @@ static bool learn_bounce(const struct suppressor *x, const struct event *e, stru
 static unsigned kinds_in(void *data, uint32_t shard)
 {
     const struct suppressor *x = data;
-    return x->shared && shard != x->shard ? 0 : shard == x->list ? LEARNED : KINDS;
+    return shard != x->shard ? 0 : shard == 0 ? LEARNED : KINDS;
 }
 
 /* The ingress has mostly committed an unsubscribe there already. */
@@ -93,7 +92,7 @@ static bool is_listed(const struct suppressor *x, const struct mail_heard *h)
 {
     struct mail_suppression e;
     bool covered = false;
-    if (!x->shared || h->kind != MAIL_EVENT_UNSUBSCRIBED || !sched_replicas_has(x->shards, 0) || !pr_mail_suppression_heard(h, &e))
+    if (h->kind != MAIL_EVENT_UNSUBSCRIBED || !sched_replicas_has(x->shards, 0) || !pr_mail_suppression_heard(h, &e))
         return false;
     struct shard *zero = x->shards->of[0];
     return pr_suppress_covers(sched_shard_stage(zero), &e, sched_shard_stored_now_ms(zero), &covered) == 0 && covered;
@@ -162,15 +161,13 @@ static int feed(struct suppressor *x, uint32_t shard, bool *ret_more)
     struct event_position at = l->at;
     pr_buf_clear(&x->items);
     x->shard = shard;
-    x->list = x->shared ? 0 : shard;
     at.n = PR_MAX(x->shards->end, shard + 1);
     PR_TRY(sched_follow_logs(&step, x->shards, &at, &l->first));
     l->unstored = l->unstored || step.moved;
-    l->urgent = l->urgent || (x->items.len > 0 && !x->shared); /* the API waits for the position */
-    if (shard == x->list)
+    if (shard == 0)
         ask_for_sweep(x, s);
     if (x->items.len > 0)
-        PR_TRY(sched_write(x->writes, x->list, &(struct cmd){.type = CMD_HEARD, .heard = {.items = pr_buf_slice(&x->items)}}, COMMIT_MS, NULL));
+        PR_TRY(sched_write(x->writes, 0, &(struct cmd){.type = CMD_HEARD, .heard = {.items = pr_buf_slice(&x->items)}}, COMMIT_MS, NULL));
     l->at = at;
     *ret_more = *ret_more || step.more || step.full;
     if (step.missed > 0) {
@@ -205,12 +202,10 @@ static uint64_t feed_all(void *data)
     bool more = false;
     if (!pr_conf_suppression_on(x->follower.config))
         return FOLLOWER_IDLE_MS;
-    const struct list_facts facts = sched_list_facts(x->shards);
-    x->shared = facts.shared;
     for (uint32_t i = 0; i < x->shards->end; i++) {
         if (!sched_replicas_leads(x->shards, i))
             x->lists[i].known = x->lists[i].mover.moving = false;
-        else if (feed(x, i, &more) == 0 && x->shared && i != 0)
+        else if (feed(x, i, &more) == 0 && i != 0)
             (void)!sched_list_mover_step(&x->lists[i].mover, x->shards, x->writes, i, x->log);
     }
     tell_metrics(x);

@@ -43,7 +43,8 @@ const char *sched_standing_text(uint64_t standing)
 
 bool sched_fence_read(struct stage *zero, uint64_t cluster_id, const struct pr_conf_backup *c, struct pr_row *ret)
 {
-    const uint64_t scope = pr_hash(pr_slice_str(c->to), cluster_id + c->fencing);
+    /* Stored. Up to 0.6.0 the 1 was a 0 while the storage was not compared, and such a row proves no ownership. */
+    const uint64_t scope = pr_hash(pr_slice_str(c->to), cluster_id + 1);
     struct pr_arena arena = {0};
     struct pr_row row = {.kind = ROW_FENCE};
     const bool known = pr_row_read(zero, &row, &arena) == 0 && row.fence.scope == scope;

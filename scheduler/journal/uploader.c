@@ -13,7 +13,6 @@
 #include "scheduler/events/follower.h"
 #include "scheduler/journal/repair.h"
 #include "scheduler/journal/timeline.h"
-#include "scheduler/member/level.h"
 #include "scheduler/shard/writes.h"
 #include "scheduler/state/keyring.h"
 #include "scheduler/state/suspension.h"
@@ -22,7 +21,7 @@
 
 enum { EVERY_MS = 15000, RETRY_MS = 5000, LOOK_MS = 1000, COMMIT_MS = 5000, STOP_MS = 2000 };
 enum { BEHIND_MS = 60000, PROBLEM_MS = 3000, ERROR_MAX = 320 };
-enum { HOLD_MS = 10000, HOLD_POLL_MS = 100, FLUSH_MS = 5000, UNFENCED_PROBLEM_MS = 3600 * 1000 };
+enum { HOLD_MS = 10000, HOLD_POLL_MS = 100, FLUSH_MS = 5000 };
 
 struct uploader {
     struct event_node node;
@@ -103,7 +102,7 @@ static void pause_delivery(struct uploader *u, struct round *r)
     const struct suspension all = {.name = PR_SLICE_LIT("*"),
                                    .since_ms = pr_clock_now().wall.ms,
                                    .until_ms = UINT64_MAX,
-                                   .by = PR_SLICE_LIT("backup.fencing"),
+                                   .by = SUBJECT,
                                    .reason = PR_SLICE_LIT("replaced, reverted or cloned")};
     const struct pr_row row = sched_suspension_row(&all, false, &r->arena);
     if (r->last || !sched_follower_enter(&u->follower))
@@ -126,14 +125,8 @@ static bool read_timeline(struct uploader *u, struct round *r, uint32_t shard, s
 }
 
 /* The stored rows of the other history have the same numbers, so the journal must begin again. */
-static bool restart_journal(struct uploader *u, uint32_t shard, const struct timeline *t, enum standing standing)
+static bool restart_journal(struct uploader *u, uint32_t shard, const struct timeline *t)
 {
-    if (!u->opened->backup.fencing && sched_follower_enter(&u->follower)) {
-        pr_problem(u->node.log, PR_PROBLEM_NODE_FENCED, SUBJECT, UNFENCED_PROBLEM_MS,
-                   "The backups' storage %s. Mail may be sent again, because backup.fencing is off.",
-                   sched_standing_text(standing));
-        sched_follower_leave(&u->follower);
-    }
     return commit(u, shard, (struct cmd){CMD_JOURNAL, .journal = {.op = CMD_JOURNAL_OFF}}) &&
            commit(u, shard, (struct cmd){CMD_JOURNAL, .journal = {CMD_JOURNAL_ON, .bytes = t->journal.max_bytes}});
 }
@@ -159,9 +152,7 @@ static bool compare(struct uploader *u, struct round *r, uint32_t shard, const s
         w->clone = head->writer.run; /* this run never ended, so the later one must give way */
         return true;
     }
-    uint64_t epoch = r->fence.fence.claimed_ms;
-    if (standing != STANDING_GOOD && !u->opened->backup.fencing)
-        epoch = PR_MAX(now_ms, head->writer.epoch + 1);
+    const uint64_t epoch = r->fence.fence.claimed_ms;
     if (epoch <= w->epoch || epoch <= head->writer.epoch) {
         r->fence.fence.cause = standing;
         return standing == STANDING_GOOD;
@@ -170,7 +161,7 @@ static bool compare(struct uploader *u, struct round *r, uint32_t shard, const s
     if (standing != STANDING_GOOD && r->fence.fence.repairs && sched_journal_repair(&reverted, &r->error) != 0)
         return false;
     w->epoch = epoch;
-    return (standing == STANDING_GOOD || restart_journal(u, shard, &t, standing)) &&
+    return (standing == STANDING_GOOD || restart_journal(u, shard, &t)) &&
            commit(u, shard, pr_row_command(&(struct pr_row){ROW_EPOCH, .mark = {epoch}}, &r->arena));
 }
 
@@ -188,7 +179,7 @@ static int compare_all(struct uploader *u, struct round *r)
 {
     struct stored_head head;
     int rc = open_storage(u, &r->error);
-    if (rc == PR_ECONFLICT && r->owned && u->opened->backup.fencing && is_replaced(u))
+    if (rc == PR_ECONFLICT && r->owned && is_replaced(u))
         r->fence.fence.cause = STANDING_REPLACED;
     for (uint32_t i = 0; rc == 0 && r->fence.fence.cause == STANDING_GOOD && i < WIRE_SHARDS_MAX; i++)
         if (pr_bits_has(&r->shards, i) &&
@@ -213,7 +204,7 @@ static bool take(struct uploader *u, struct round *r, uint32_t shard, struct seg
     if (!sched_replicas_leads(shards, shard))
         ret->until_ms = 0;
     sched_follower_leave(&u->follower);
-    ret->writer = sched_level_ceiling(u->opened) >= LEVEL_OF_0_5 ? u->writers[shard] : (struct wire_writer){0};
+    ret->writer = u->writers[shard];
     ret->writer.written_ms = pr_clock_now().wall.ms;
     ret->writer.stopped = r->last;
     return taken && read_timeline(u, r, shard, &t) && t.self.run == u->writers[shard].run;
@@ -363,8 +354,7 @@ static void complain(struct uploader *u, uint32_t shard, uint64_t behind_ms)
         u->node.log, PR_PROBLEM_JOURNAL_BEHIND, PR_SLICE_LIT("journal"), PROBLEM_MS,
         "The journal of shard %u is %llu s behind: %s. Mail moves, but a restore would not know what has happened "
         "since.%s",
-        shard, (unsigned long long)(behind_ms / 1000),
-        head.on ? why : "its leader has no backup.to, or an upgrade is not finalized",
+        shard, (unsigned long long)(behind_ms / 1000), head.on ? why : "its leader has no backup.to",
         head.on && head.loss != JOURNAL_LOSES_NOTHING ? " It is full, and has a gap until the next backup." : "");
 }
 
@@ -378,7 +368,7 @@ static bool is_watched(const struct replicas *shards, uint32_t shard)
 }
 
 /* Storage that hangs holds mail only for so long. By then all shards have a pause too, if there is one. */
-static void end_hold(struct uploader *u, bool fencing)
+static void end_hold(struct uploader *u, bool wanted)
 {
     const pr_mono now = pr_clock_now().mono;
     bool leads = false;
@@ -386,7 +376,7 @@ static void end_hold(struct uploader *u, bool fencing)
         leads = leads || sched_replicas_leads(u->node.shards, i);
     if (!leads || u->must_pause || u->held_since.ms == 0)
         u->held_since = now;
-    if (!fencing || pr_mono_since(now, u->held_since) >= HOLD_MS)
+    if (!wanted || pr_mono_since(now, u->held_since) >= HOLD_MS)
         u->node.shards->cleared = true;
 }
 
@@ -436,7 +426,7 @@ void sched_uploader_tend(struct uploader **u, struct event_node node, uint64_t c
         sched_follower_init(&(*u)->follower, &ops, *u, node.shards);
     }
     (*u)->cluster_id = cluster_id;
-    end_hold(*u, wanted && config->backup.fencing);
+    end_hold(*u, wanted);
     if (!sched_follower_tend(&(*u)->follower, config, wanted))
         set_error(*u, "no thread can be started");
     watch(*u, wanted && !report_fence(*u, &config->backup));

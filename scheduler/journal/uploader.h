@@ -1,5 +1,5 @@
 /* uploader.h - moves the journal of each shard that this node leads to the backups' storage, and says when it is
- * behind. With backup.fencing it first compares the shards with the storage (timeline.h), and pauses the cluster's
+ * behind. It first compares the shards with the storage (timeline.h), and pauses the cluster's
  * delivery if they do not continue it.
  *
  * Owns: a thread, once backup.to is set. Borrows: the node's replicas. Thread: the main one. */

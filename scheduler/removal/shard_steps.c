@@ -11,6 +11,7 @@
 #include "scheduler/storage/queue/tenant_mail.h"
 
 enum { PAGE = 256, WEBHOOKS_MS = 5000 };
+enum { NOTICES_MAX = 2 }; /* bounce messages from each shard; the rest of the mail fails without one */
 
 struct visit {
     struct removal *r;
@@ -38,7 +39,7 @@ static bool on_message(void *data, const struct qread_msg *m)
     if (!is_older && !is_bounce && pr_mail_signers_stored(e.signers).len == 0)
         return true;
     /* Delay warnings may have piled up behind a suspension. */
-    bool is_stale = is_older && t->mail == REMOVAL_BOUNCE && v->r->config->customers.deletion_notices > 0;
+    bool is_stale = is_older && t->mail == REMOVAL_BOUNCE;
     v->is_ours[v->n] = is_bounce;
     if (is_bounce && t->mail != REMOVAL_DELETE && !is_stale)
         v->awaits = t->step == REMOVAL_BOUNCES;
@@ -66,7 +67,7 @@ static int end_some(const struct visit *v, const uint64_t *ids, size_t n, bool n
 
 static int end_messages(const struct visit *v, struct removal_progress *p)
 {
-    unsigned most = v->r->tombstone.mail == REMOVAL_BOUNCE ? v->r->config->customers.deletion_notices : 0;
+    unsigned most = v->r->tombstone.mail == REMOVAL_BOUNCE ? NOTICES_MAX : 0;
     uint64_t rest[PAGE];
     size_t n = 0;
     for (size_t i = 0; i < v->n; i++) {

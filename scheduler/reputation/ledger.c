@@ -9,7 +9,6 @@
 enum {
     COMMIT_MS = 5000,
     MADE_MAX = 10000,
-    MADE_MAX_0_3 = SUSPENSIONS_MAX / 2, /* that version has one limit for all suspensions */
     KEEP_S = (PR_GUARD_WINDOW_MAX_DAYS + 1) * 24 * 3600,
 };
 
@@ -141,7 +140,7 @@ static void read_again(struct ledger *l, struct ledger_entry *e)
     (void)on_suspension(l, &both[SUSPENSION_BY_GUARD]);
 }
 
-/* Before WIRE_LEVEL_SERVICE the guard shares one row with the operator, who goes first. */
+/* A suspension that the guard of 0.3.0 has made stays in its row, which is the operator's. */
 static int commit_suspension(struct ledger *l, struct suspension x)
 {
     struct suspension both[SUSPENSION_ORIGIN_NR], own = x;
@@ -149,14 +148,7 @@ static int commit_suspension(struct ledger *l, struct suspension x)
     own.name = both[SUSPENSION_BY_GUARD].name;
     if (own.name.len == 0)
         own.name = sched_suspension_guard_name(x.name, &l->arena);
-    int rc = commit_row(l, sched_suspension_row(&own, false, &l->arena));
-    if (rc != PR_EVERSION)
-        return rc;
-    if (both[SUSPENSION_BY_OPERATOR].until_ms > sched_shard_stored_now_ms(l->zero))
-        return 0;
-    if (l->made[GUARD_SLOW] + l->made[GUARD_SUSPEND] >= MADE_MAX_0_3)
-        return PR_ETOOBIG;
-    return commit_row(l, sched_suspension_row(&x, false, &l->arena));
+    return commit_row(l, sched_suspension_row(&own, false, &l->arena));
 }
 
 static int suspend(struct ledger *l, const struct pr_conf_guard *g, struct pr_slice name, const struct guard_verdict *v)

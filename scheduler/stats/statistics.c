@@ -46,19 +46,16 @@ static int add(struct statistics *x, struct cmd_stats c)
 static int count_events(struct statistics *x, uint32_t shard, uint64_t from)
 {
     struct replicas *shards = x->node.shards;
-    const struct customers_facts facts = sched_customers_facts(x->node.customers);
     struct cmd_stats c;
     bool more = false;
     sched_usage_init(&x->counter.usage, x->follower.config);
-    x->counter.usage.refunds = facts.has_refunds;
     int rc = sched_stats_count_events(&x->counter, shards, shard, from, &c, &more);
-    if (rc == 0 && facts.has_service)
+    if (rc == 0)
         rc = sched_usage_attach(&x->counter.usage, sched_shard_stage(shards->of[0]), sched_shard_log(shards, shard),
                                 pr_clock_now().wall, &c);
     /* A damaged shard reports itself, and must not hold up the others. */
     bool has_news = rc == 0 && (c.to > c.from || c.usage.len > 0);
-    /* A node that does not know the level yet would leave a gap in the monthly totals. */
-    rc = !has_news ? 0 : facts.has_level ? add(x, c) : PR_EVERSION;
+    rc = has_news ? add(x, c) : 0;
     sched_usage_fini(&x->counter.usage);
     x->has_backlog = x->has_backlog || (has_news && rc == 0 && more);
     return rc;
@@ -90,10 +87,9 @@ static void check_lag(struct statistics *x, struct shard *s, uint64_t next, int 
     if (pr_events_mark(sched_shard_stage(s), EVENT_BY_NUMBER, next, &oldest) != 0 || oldest.time_ms == 0 ||
         oldest.time_ms + BEHIND_MS > now_ms)
         return;
-    const char *why = error == 0             ? "they are catching up"
-                      : error == PR_EVERSION ? "a member of the cluster has not been upgraded yet"
-                      : error == PR_EAGAIN   ? "the leader of shard 0 cannot merge them fast enough"
-                                             : "shard 0 cannot be read or written";
+    const char *why = error == 0           ? "they are catching up"
+                      : error == PR_EAGAIN ? "the leader of shard 0 cannot merge them fast enough"
+                                           : "shard 0 cannot be read or written";
     pr_problem(x->node.log, PR_PROBLEM_STATISTICS_BEHIND, PR_SLICE_LIT("statistics"), PROBLEM_MS,
                "The statistics are %llu minutes behind: %s. Mail is not affected.",
                (unsigned long long)((now_ms - oldest.time_ms) / 60000), why);

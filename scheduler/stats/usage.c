@@ -25,7 +25,7 @@ void sched_usage_fini(struct usage_count *u)
 /* Where suppressed recipients are refused, they are free also by the routes that accept them and then drop them. */
 static bool is_refunded(struct usage_count *u, const struct shard_log *log, const struct event *e)
 {
-    return u->refunds && e->kind == MAIL_EVENT_DELETED && e->attempt <= 1 && pr_conf_suppression_refuses(u->config) &&
+    return e->kind == MAIL_EVENT_DELETED && e->attempt <= 1 && pr_conf_suppression_refuses(u->config) &&
            pr_mail_cause_of_text(e->reason) != MAIL_CAUSE_NR &&
            sched_month_at(u->config, e->received_ms + (uint64_t)log->ahead_ms, &u->month) ==
                sched_month_at(u->config, u->last_ms, &u->month);

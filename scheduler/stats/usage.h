@@ -14,7 +14,6 @@ struct usage_count {
     struct pr_lru sums;         /* struct wire_usage by key */
     uint64_t first_ms, last_ms; /* wall times of the events; 0: there were none */
     struct pr_buf key, edits;
-    bool refunds; /* all schedulers take sums below zero */
 };
 
 void sched_usage_init(struct usage_count *u, const struct pr_config *config);

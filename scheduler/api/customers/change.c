@@ -8,7 +8,6 @@
 #include "common/customers/plan.h"
 #include "common/http/workers.h"
 #include "common/sys/clock.h"
-#include "common/wire/version.h"
 #include "scheduler/api/customers/life.h"
 #include "scheduler/api/customers/ownership.h"
 #include "scheduler/api/customers/reply.h"
@@ -160,27 +159,12 @@ static int prepare(struct change *x, size_t i, struct cust_change *ret)
                                 .expected = item->stored ? item->before.revision : CUST_ABSENT,
                                 .tenant_in_file = x->q.tenant_in_file};
     x->secrets[i] = NULL;
-    if (item->after.kind == CUST_TENANT && plan_is_set(&item->after.as_tenant) &&
-        !sched_customers_facts(x->call.node->customers).has_service)
-        return PR_EVERSION;
     if (item->action == REQUEST_CREATE && item->after.kind == CUST_DOMAIN)
         PR_TRY(make_domain(x, item));
     struct wire_tombstone former;
     if (item->action == REQUEST_CREATE && item->after.kind == CUST_CREDENTIAL &&
         sched_tenant_tombstone(&x->call, ROW_FORMER, item->after.tenant, &former))
         item->after.as_credential.generation = PR_MAX(former.deleted_ms, former.created_ms);
-    const struct cust_limits *limits = &item->after.as_credential.limits;
-    if (item->after.kind == CUST_CREDENTIAL &&
-        (limits->denied_marks | limits->denied_classes | limits->protections) != 0 &&
-        !sched_customers_facts(x->call.node->customers).has_service)
-        return PR_EVERSION;
-    const struct cust_webhook *w = &item->after.as_webhook;
-    if (item->after.kind == CUST_WEBHOOK &&
-        (w->format != CUST_FORMAT_POSTRIDER || w->authorization.bytes.len > 0 || w->batch_events != 0) &&
-        !sched_customers_facts(x->call.node->customers).has_service)
-        return PR_EVERSION;
-    if (item->after.kind == CUST_TEMPLATE && !sched_node_may_use(x->call.node, WIRE_LEVEL_OUTCOMES))
-        return PR_EVERSION;
     if (item->needs_secret)
         PR_TRY(make_secret(&item->after, &x->q.arena, &x->secrets[i]));
     if (item->action != REQUEST_KEEP)
@@ -194,7 +178,6 @@ static int commit(struct change *x)
 {
     struct cust_change *changes = pr_arena_alloc(&x->q.arena, x->q.n * sizeof *changes);
     struct cust_outcome outcome;
-    PR_TRY(sched_customers_await_level(x->call.node->customers)); /* without it there is no master key either */
     x->secrets = pr_arena_alloc(&x->q.arena, x->q.n * sizeof *x->secrets);
     for (size_t i = 0; i < x->q.n; i++)
         PR_TRY(prepare(x, i, &changes[i]));
@@ -320,7 +303,6 @@ void sched_api_customers_change(void *data, const struct pr_http_request *req, s
     sched_customer_call_init(&x.call, data, req);
     x.q = (struct customer_request){.config = x.call.config,
                                     .kind = x.call.kind,
-                                    .v2 = x.call.v2,
                                     .path_name = x.call.name,
                                     .caller = x.call.caller,
                                     .own = x.call.own};

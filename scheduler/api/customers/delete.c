@@ -11,7 +11,6 @@
 #include "common/customers/claim.h"
 #include "common/http/workers.h"
 #include "common/mail/heard.h"
-#include "common/wire/version.h"
 #include "scheduler/api/customers/life.h"
 #include "scheduler/api/customers/names.h"
 #include "scheduler/api/customers/reply.h"
@@ -27,9 +26,7 @@ struct deletion {
     /* For a tenant. */
     enum removal_mail mail;
     bool names_mail;
-    bool opts_in; /* otherwise mail and data stay */
-    bool ends;    /* not while the configuration has it too, or a member is too old */
-    bool removes; /* its data */
+    bool removes; /* its mail and data; not while the configuration has it too */
     bool moves;   /* to the configuration, with its objects */
     bool own;     /* it shares the operator's suppression list and domains */
     uint64_t messages;
@@ -54,7 +51,6 @@ static bool read_request(struct deletion *d, const struct pr_http_request *req)
                                      "a DELETE has no body: dry_run and the like belong in the query");
     const char *mail = pr_http_query(req, "mail");
     d->names_mail = mail != NULL;
-    d->opts_in = d->names_mail || d->call.v2 || d->call.config->customers.purge_deleted == PR_PURGE_AT_ONCE;
     d->mail = REMOVAL_BOUNCE;
     if (d->names_mail)
         d->mail = (enum removal_mail)pr_name_index(pr_slice_str(mail), pr_removal_mail_names, REMOVAL_MAIL_NR);
@@ -84,17 +80,13 @@ static int collect(struct deletion *d)
     return 0;
 }
 
-static int plan_removal(struct deletion *d)
+static void plan_removal(struct deletion *d)
 {
-    struct node *n = d->call.node;
-    bool has_level = sched_node_may_use(n, WIRE_LEVEL_SERVICE);
     bool in_file = pr_config_tenant_entry(d->call.config, d->object.name) != NULL;
-    d->ends = has_level && !in_file;
-    d->removes = d->ends && d->opts_in;
-    d->moves = has_level && in_file && !d->cascade;
+    d->removes = !in_file;
+    d->moves = in_file && !d->cascade;
     d->own = pr_own_tenants_have(pr_conf_own_tenants(d->call.config), d->object.name);
-    d->messages = sched_queued_in_cluster(&n->replicas, d->object.name).messages;
-    return d->names_mail && !has_level ? PR_EVERSION : 0;
+    d->messages = sched_queued_in_cluster(&d->call.node->replicas, d->object.name).messages;
 }
 
 /* Nothing records which of the operator's applications use a domain, so the operator decides what becomes of it. */
@@ -133,8 +125,7 @@ static bool plan(struct deletion *d)
         return sched_customer_refuse(&d->fault, CUSTOMER_BLAME(404, "not_found"),
                                      "nobody holds this domain: to delete a claim on it, name its tenant");
     struct cust_page claims = {0};
-    bool of_any_tenant = rc == 0 && d->call.kind == CUST_DOMAIN && d->call.tenant.len == 0 &&
-                         d->call.config->customers.refuse_ambiguous_delete;
+    bool of_any_tenant = rc == 0 && d->call.kind == CUST_DOMAIN && d->call.tenant.len == 0;
     if (of_any_tenant)
         rc = sched_domain_claims(d->call.node->customers, d->object.name, &d->call.arena, &claims);
     if (of_any_tenant && (claims.n > 0 || d->object.as_domain.taken_over))
@@ -145,7 +136,7 @@ static bool plan(struct deletion *d)
         !sched_request_rights_hold(&d->call.own, &d->object.as_credential, &d->fault))
         return false;
     if (rc == 0 && d->call.kind == CUST_TENANT)
-        rc = plan_removal(d);
+        plan_removal(d);
     if (rc == 0)
         rc = collect(d);
     if (rc != 0)
@@ -177,28 +168,13 @@ static struct pr_slice event_of(struct deletion *d)
     return pr_arena_take(&d->call.arena, &event);
 }
 
-/* deleted_ms stays that of the last holder whose data was removed: only feedback about that one's mail is dropped. */
-static void note_remains(struct deletion *d)
-{
-    struct wire_tombstone t = {0};
-    (void)sched_tenant_tombstone(&d->call, ROW_FORMER, d->object.name, &t);
-    t.created_ms = d->object.created.ms;
-    t.step = REMOVAL_MAIL;
-    t.step_ms = sched_tenant_now_ms(&d->call);
-    t.data_left = 1;
-    t.own = d->own;
-    d->changes[d->n - 1].tombstone = pr_wire_row_encode(&pr_wire_row_tombstone, &t, &d->call.arena);
-}
-
 static int commit(struct deletion *d)
 {
-    struct pr_slice event = d->ends ? event_of(d) : PR_SLICE_LIT("");
+    struct pr_slice event = d->removes ? event_of(d) : PR_SLICE_LIT("");
     for (size_t i = 0; i < d->n; i++)
-        PR_TRY(sched_domain_note_holder(d->call.node->customers, d->call.config, &d->changes[i].object));
+        PR_TRY(sched_domain_note_holder(d->call.node->customers, &d->changes[i].object));
     if (d->removes)
         prepare_removal(d);
-    else if (d->ends)
-        note_remains(d);
     else if (pr_config_tenant_entry(d->call.config, d->object.tenant) != NULL)
         PR_TRY(sched_tenant_store_tenure(&d->call, d->object.tenant));
     d->changes[d->n - 1].tenant_in_file = d->moves;

@@ -319,11 +319,6 @@ static void write_class(const struct cust_object *o, const char *key, struct pr_
 
 static const char *const mark_names[] = {"class", "campaign"};
 
-static struct cust_limits usual_limits(const struct field_reader *r, const struct cust_credential *c)
-{
-    return r->config->customers.narrow_credentials ? pr_credential_narrow(c) : (struct cust_limits){0};
-}
-
 /* Bit i stands for names[i]. Without a value *ret stays as it is. */
 static bool read_set(const struct given *g, const char *const *names, size_t n, bool inverted, unsigned *ret)
 {
@@ -364,7 +359,7 @@ static void write_may_set(const struct cust_object *o, const char *key, struct p
 static bool read_allowed_classes(const struct given *g, struct cust_object *o)
 {
     struct cust_credential *c = &o->as_credential;
-    c->limits.denied_classes = usual_limits(g->r, c).denied_classes;
+    c->limits.denied_classes = pr_credential_narrow(c).denied_classes;
     if (!read_set(g, pr_mail_class_names, MAIL_CLASS_NR, true, &c->limits.denied_classes))
         return false;
     if (c->has_class && (c->limits.denied_classes & 1U << c->class_) != 0)
@@ -380,7 +375,7 @@ static void write_allowed_classes(const struct cust_object *o, const char *key, 
 static bool read_protections(const struct given *g, struct cust_object *o)
 {
     struct cust_credential *c = &o->as_credential;
-    c->limits.protections = usual_limits(g->r, c).protections;
+    c->limits.protections = pr_credential_narrow(c).protections;
     return read_set(g, pr_mail_protection_names, MAIL_PROTECTION_NR, false, &c->limits.protections);
 }
 

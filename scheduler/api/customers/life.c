@@ -173,7 +173,7 @@ const char *sched_tenant_say_deleted(struct customer_call *c, struct pr_slice na
     return NULL;
 }
 
-/* What a deletion without removal has left behind. A name that has objects again has been in use since. */
+/* Up to 0.6.0 a deletion could leave mail and data behind. A name that has objects again has been in use since. */
 static int remove_remains(struct customer_call *c, struct pr_slice name)
 {
     struct wire_tombstone t;
@@ -194,8 +194,7 @@ static int remove_remains(struct customer_call *c, struct pr_slice name)
 bool sched_tenant_await_name(struct customer_call *c, struct pr_slice name, bool dry_run, pr_mono since,
                              struct customer_fault *f)
 {
-    bool keeps = !c->v2 && c->config->customers.purge_deleted == PR_PURGE_NEVER;
-    int rc = dry_run || keeps ? 0 : remove_remains(c, name);
+    int rc = dry_run ? 0 : remove_remains(c, name);
     if (rc != 0)
         return sched_customer_fail(rc, f);
     for (struct wire_tombstone t; sched_tenant_tombstone(c, ROW_TOMBSTONE, name, &t);) {

@@ -25,11 +25,6 @@ int sched_ownership_look_up(struct node *n, struct customer_request *q, struct r
     struct cust_object claim;
     if (named->kind != CUST_DOMAIN || named->tenant.len == 0)
         return 0;
-    if (item->stored && !pr_slice_eq(item->before.tenant, named->tenant) &&
-        !sched_customers_facts(n->customers).has_service) {
-        bool as_released = q->caller.len == 0 && !q->claim && (!q->move || q->applied_by.len > 0);
-        return as_released ? 0 : PR_EVERSION;
-    }
     int rc = sched_customers_get(n->customers, CUST_DOMAIN, pr_claim_name(named->name, named->tenant, &q->arena),
                                  &q->arena, &claim);
     if (rc != 0 && rc != PR_ENOTFOUND)
@@ -45,7 +40,7 @@ int sched_ownership_commit(struct node *n, struct customer_request *q, const str
     struct pr_buf events = {0};
     size_t more = 0;
     for (size_t i = 0; i < q->n; i++)
-        PR_TRY(q->items[i].moves ? sched_domain_note_holder(n->customers, q->config, &q->items[i].before) : 0);
+        PR_TRY(q->items[i].moves ? sched_domain_note_holder(n->customers, &q->items[i].before) : 0);
     for (const struct request_item *item = q->items; item < q->items + q->n; item++) {
         if (!item->moves)
             continue;

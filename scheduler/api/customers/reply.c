@@ -160,9 +160,6 @@ bool sched_customer_fail(int rc, struct customer_fault *f)
         {PR_EUNKNOWN, 503, "outcome_unknown", UNKNOWN},
         {PR_ECLOSED, 503, "outcome_unknown", UNKNOWN},
         {PR_ENOTLEADER, 503, "no_leader", "shard 0 has no leader: see `postrider cluster status`, and try again"},
-        {PR_EVERSION, 503, "not_yet",
-         "a member of the cluster is too old to store this, or has not reported its version: finish the upgrade, "
-         "remove rollback_to if it is set, and try again"},
         {PR_EUNAVAIL, 503, "no_master_key",
          "there is no master key to encrypt secrets with yet, and nothing was changed: see `postrider status`, and try "
          "again"},

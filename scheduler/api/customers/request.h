@@ -47,7 +47,6 @@ struct customer_request {
     const struct pr_config *config;
     enum request_method method;
     enum cust_kind kind;
-    bool v2;
     struct pr_slice path_name; /* PUT and PATCH */
     struct pr_slice caller;    /* the tenant whose credential asks; empty: an operator */
     uint64_t revision;         /* from If-Match, then from the JSON too; 0: none; CUST_ANY: it must exist */

@@ -35,10 +35,8 @@ void sched_request_choose_domain(const struct customer_request *q, struct reques
 {
     const struct cust_object *holder = &item->before;
     bool is_others = item->stored && !pr_slice_eq(holder->tenant, item->named.tenant);
-    /* With self-service, a 409 would let any tenant block a domain that is not its own. */
-    bool expects_claims = q->v2 || q->config->customers.domain_claims || q->config->customers.self_service;
-    bool may_claim =
-        (expects_claims && holder->as_domain.state != CUST_DOMAIN_VERIFIED) || q->claim || q->caller.len > 0;
+    /* A 409 would let any tenant block a domain that is not its own. */
+    bool may_claim = holder->as_domain.state != CUST_DOMAIN_VERIFIED || q->claim || q->caller.len > 0;
     item->moves = is_others && q->move && (q->applied_by.len == 0 || pr_slice_eq(q->applied_by, holder->applied_by));
     item->claims = !item->moves && (claim != NULL || (is_others && may_claim && q->method != REQUEST_PATCH));
     item->contests = item->claims && claim == NULL && holder->as_domain.state != CUST_DOMAIN_PENDING;

@@ -19,7 +19,7 @@ bool sched_api_read_budget(struct node *n, const struct pr_config *c, const char
     struct pr_arena arena = {0};
     struct pr_row row = {ROW_WARMUP, .name = pr_arena_format(&arena, "%s/%.*s", source, PR_SLICE_ARG(w->budget))};
     uint32_t shard = pr_wire_gate_shard(row.name, n->replicas.homes);
-    if (!sched_api_can_read(n, shard) && c->delivery.warmup_by_volume) {
+    if (!sched_api_can_read(n, shard)) {
         row.kind = ROW_WARMUP_COPY;
         shard = 0;
     }

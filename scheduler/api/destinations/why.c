@@ -108,7 +108,7 @@ static void say_spent(const struct why *w, struct pr_buf *out)
     pr_buf_printf(out, "The source %s has %s (%s, ", s->name, state, setting);
     if (!pr_config_where(w->config, setting, s, out))
         pr_buf_str(out, "the default");
-    if (begun && (capped || w->config->delivery.warmup_by_volume))
+    if (begun)
         pr_buf_str(out, "; the reserve for transactional mail shrinks at 23:00 UTC");
     put_time("; `postrider sources`), so its mail waits until ", (begun ? today + 1 : s->warmup.first_day) * day_ms, w->now_ms, out);
 }

@@ -264,9 +264,7 @@ static void write_page(const struct wanted *w, const struct log_parts *parts, st
 
 static int add_context(const struct wanted *w, const struct pr_http_request *req, struct pr_buf *out)
 {
-    struct pr_config *c = sched_node_config(w->node);
-    pr_json(out, J_BOOL("refusals", c->events.refusals));
-    pr_config_unref(c);
+    pr_json(out, J_BOOL("refusals", true));
     return sched_api_suppressions_of(w->node, req, w->filter.recipient, out);
 }
 

@@ -248,8 +248,7 @@ OP("deleteTenant", "DELETE", "tenants/*", sched_api_customers_delete, ADMIN, ANY
    "Delete a tenant, and remove its data in the background", .gives = "200=Plan 204=",
    PARAMS(TENANT, BOOLEAN("cascade", "Also delete its domains, credentials, webhooks and templates; otherwise 409"),
           TEXT("mail",
-               "What happens to its queued mail; by default `bounce`. Without it, version 1 answers 204, and removes "
-               "data only with `customers.purge_deleted: at_once`", .words = "delete bounce deliver"), DELETION))
+               "What happens to its queued mail; by default `bounce`. Without it, version 1 answers 204", .words = "delete bounce deliver"), DELETION))
 OP("listDomains", "GET", "domains", sched_api_customers_list, VIEWER, ANY, "List sending domains", .tenants = true,
    .gives = "Domains", OF_CUSTOMERS)
 OP("createDomain", "POST", "domains", sched_api_customers_change, OPERATOR, ANY,

@@ -84,8 +84,6 @@ static void judge(struct answer *a, const struct pr_http_request *req)
     }
     if (!q->config->statistics.enabled)
         a->incomplete = "no mail is counted while statistics.enabled is off";
-    else if (!sched_customers_facts(q->node->customers).has_service)
-        a->incomplete = "no mail is counted until all schedulers have been upgraded";
     else if (pr_usage_has_gap(q->zero, q->month.number))
         a->incomplete = "some mail came before counting began, or its events were lost before they were counted";
 }

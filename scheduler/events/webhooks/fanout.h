@@ -61,7 +61,6 @@ struct fanout_limits {
     unsigned connections; /* 8 or more */
     size_t memory_bytes;  /* of all queues; each may hold one event beyond that */
     uint64_t retry_max_ms, timeout_ms;
-    bool waits_at_refused; /* in our own format, no new event is set aside */
 };
 
 struct fanout *sched_fanout_new(const struct fanout_ops *ops, void *data, uint64_t seed, struct pr_now now);

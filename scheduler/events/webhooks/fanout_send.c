@@ -130,8 +130,6 @@ static bool set_aside(struct fanout *f, const struct request *r, int rc, const s
 {
     struct hook *h = r->hook;
     struct stream *s = stream_of(f, r);
-    if (f->limits.waits_at_refused && h->format == CUST_FORMAT_POSTRIDER && r->resent == 0)
-        return false;
     if (s == NULL || (r->resent == 0 && ++h->refusals < REFUSALS && rc != PR_EDENIED) ||
         !sched_set_aside(f, s, r->resent != 0 ? r->resent : s->sending))
         return false;

@@ -127,8 +127,7 @@ static void configure(struct webhooks *w)
     w->led.config = w->follower.config;
     w->led.rules = w->follower.rules;
     w->connections = (unsigned)PR_MAX(PR_MIN(files, (uint64_t)c->connections), (uint64_t)CONNECTIONS_MIN);
-    sched_fanout_limit(w->core, (struct fanout_limits){w->connections, MEMORY_BYTES, c->retry_max_ms, c->timeout_ms,
-                                                       !c->skip_refused});
+    sched_fanout_limit(w->core, (struct fanout_limits){w->connections, MEMORY_BYTES, c->retry_max_ms, c->timeout_ms});
 }
 
 /* Failures are their tenants' concern, and there may be thousands; the operator hears only of losses. */

@@ -102,7 +102,7 @@ void sched_guard_judge(const struct pr_conf_guard *g, struct guard_case *c)
     /* Mail without a tenant includes incoming mail. */
     if (c->tenant.verdict.action <= c->tenant.in_force || c->own || pr_slice_eq_str(c->tenant.name, "default"))
         c->tenant.verdict.action = GUARD_NONE;
-    if (g->by_class && !g->exempt_transactional)
+    if (!g->exempt_transactional)
         judge_transactional(g, c);
     for (size_t i = 0; i < c->n_campaigns; i++) {
         struct guard_subject *s = c->campaigns[i];

@@ -145,7 +145,6 @@ static void test_transactional_mail_is_stopped_only_for_its_own_rates(void **sta
     struct guard_case c = {.tenant = sent(1000, 0, 3), .transactional = sent(500, 0, 0).counts};
     (void)state;
     g.exempt_transactional = false;
-    g.by_class = true;
     sched_guard_judge(&g, &c);
     assert_true(c.tenant.verdict.action == GUARD_SUSPEND && c.tenant.verdict.spares_transactional);
     c.tenant.in_force = GUARD_SUSPEND;

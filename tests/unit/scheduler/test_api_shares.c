@@ -51,7 +51,7 @@ static void test_keys(void **state)
 static void test_retries_follow_the_schedule(void **state)
 {
     uint64_t intervals_ms[] = {100, 1000};
-    const struct pr_config c = {.queue = {.retry_ms = intervals_ms, .n_retry = 2}, .fair_shares.admin_api = true};
+    const struct pr_config c = {.queue = {.retry_ms = intervals_ms, .n_retry = 2}};
     struct api_row row = {.envelope.timing.release = {5000}, .attempts = 1};
     (void)state;
     for (pr_wall now = {5000}; now.ms < 7200; now.ms++)

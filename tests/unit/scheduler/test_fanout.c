@@ -254,21 +254,6 @@ static void test_refused_events_are_set_aside(void **state)
     world_free(w);
 }
 
-static void test_a_webhook_can_wait_at_a_refused_event(void **state)
-{
-    struct fanout_limits limits = usual;
-    limits.waits_at_refused = true;
-    struct world *w = world_new(1, 1, limits, 10);
-    (void)state;
-    w->servers[0].manner = PICKY;
-    happen(w, 0, 1000);
-    pass(w, 120000);
-    assert_int_equal(status_of(w, 0).set_aside, 0);
-    assert_in_range(w->servers[0].got, 0, 500);
-    expect_all_to_arrive(w);
-    world_free(w);
-}
-
 /* As with a wrong key for the signatures. */
 static void test_a_receiver_that_refuses_all_loses_none(void **state)
 {
@@ -339,7 +324,6 @@ int main(void)
         cmocka_unit_test(test_a_rate_limit_gets_large_requests),
         cmocka_unit_test(test_a_slow_receiver_gets_no_repeats),
         cmocka_unit_test(test_refused_events_are_set_aside),
-        cmocka_unit_test(test_a_webhook_can_wait_at_a_refused_event),
         cmocka_unit_test(test_a_receiver_that_refuses_all_loses_none),
         cmocka_unit_test(test_nothing_is_lost_in_any_history),
     };
