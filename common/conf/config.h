@@ -221,13 +221,7 @@ struct pr_conf_budget {
     uint64_t files; /* for the databases of a scheduler, or the connections of a deliverer */
 };
 
-/* Values of written_for. */
-enum pr_release { PR_RELEASE_0_1, PR_RELEASE_0_2, PR_RELEASE_0_3, PR_RELEASE_0_4, PR_RELEASE_0_5, PR_RELEASE_0_6 };
-#define PR_RELEASE_LATEST "0.6.0"
-#define PR_RELEASES "0.1.0|0.2.0|0.3.0|0.4.0|0.5.0|" PR_RELEASE_LATEST
-
 struct pr_config {
-    enum pr_release written_for; /* only chooses defaults and notes: see schema/defaults.h */
     char *rollback_to; /* the release whose feature level is kept; NULL: none */
     uint64_t text_hash; /* of the settings as written, without this node's own; 0: there is no file */
     char **include;     /* further files, and directories of them: see files.h */

@@ -14,8 +14,8 @@
 #include "common/conf/config.h"
 
 /* PR_CONF_FAULT: a daemon can work without the part, so this is a warning when it loads. A check of the file should
- * report it as an error (pr_conf_errors_raise). Messages never have this severity. PR_CONF_NOTE: see upgrade.h. */
-enum pr_conf_severity { PR_CONF_ERROR, PR_CONF_WARNING, PR_CONF_FAULT, PR_CONF_NOTE, PR_CONF_UNSAID /* no message has it */ };
+ * report it as an error (pr_conf_errors_raise). Messages never have this severity. */
+enum pr_conf_severity { PR_CONF_ERROR, PR_CONF_WARNING, PR_CONF_FAULT, PR_CONF_UNSAID /* no message has it */ };
 
 struct pr_conf_message {
     enum pr_conf_severity severity;
@@ -37,7 +37,6 @@ struct pr_conf_errors {
     size_t n_errors, n_warnings; /* including dropped ones */
     size_t n_dropped;
     size_t n_faults; /* part of the warnings */
-    size_t n_newer;  /* likewise: the release in written_for did not have them, so they do not fail a strict check */
     char **files; /* other files that the load has read or looked for, so that they can be watched: values, keys for signatures, logins */
     size_t n_files;
 };

@@ -26,5 +26,5 @@ struct mail_suppress_rules pr_conf_suppression_rules(const struct pr_config *c)
 struct own_tenants pr_conf_own_tenants(const struct pr_config *c)
 {
     const struct pr_conf_names *own = &c->customers.own_tenants;
-    return (struct own_tenants){own->names, c->customers.own_tenants_shared ? own->n + 1 : 0};
+    return (struct own_tenants){own->names, own->n + 1};
 }

@@ -12,7 +12,6 @@ bool pr_conf_suppression_refuses(const struct pr_config *c);
 /* Which classes an entry stops, and for how long. pr_mail_suppression_yields says who may lift it. */
 struct pr_conf_suppress_cause pr_conf_suppression_of(const struct pr_config *c, enum mail_cause cause);
 struct mail_suppress_rules pr_conf_suppression_rules(const struct pr_config *c);
-/* Zeroed without customers.own_tenants_shared. */
 struct own_tenants pr_conf_own_tenants(const struct pr_config *c);
 
 #endif

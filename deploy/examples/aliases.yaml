@@ -4,7 +4,6 @@
 #   postrider table check -c aliases.yaml
 #   postrider table expand postmaster@example.com -c aliases.yaml
 hostname: mx.example.com
-written_for: 0.6.0
 
 ingress:
   listeners:

@@ -9,7 +9,6 @@
 #   postrider run -c application.yaml
 
 hostname: relay.example.com
-written_for: 0.6.0
 data_dir: /var/lib/postrider
 
 ingress:
@@ -42,23 +41,12 @@ ingress:
     # key: /etc/postrider/tls/privkey.pem
     # File with one line per application: name, tenant, hash of its token, and the senders that it may use.
     tokens: /etc/postrider/tokens
-    # A mailing can be repeated with its Idempotency-Key for a day.
-    # remember_mailings: true
     # Reverse proxies are exempt from the limit for one client; 0: half of max_connections.
     # max_connections_per_client: 0
     # proxy_networks: [127.0.0.0/8, "::1/128"]
     max_connections: 256
-    # strict_substitutions: true
-    # Tags appear only in events, and are not sent to the recipient.
-    tags_in_header: false
-    # deduplicate_batches: false
   # For applications that were written for these services.
   # dialects: [mailgun, sendgrid]
-  # hosted_fields: dialects
-  # Refuse mail that would arrive with a placeholder instead of its unsubscribe link.
-  # strict_placeholders: true
-  # Tell newsletters from password resets when a message names no class.
-  # detect_list_mail: true
 
 sendmail:
   enabled: true

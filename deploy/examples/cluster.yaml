@@ -8,7 +8,6 @@
 #   postrider config check -c cluster.yaml
 
 hostname: mail.example.com
-written_for: 0.6.0
 data_dir: /var/lib/postrider
 runtime_dir: /run/postrider
 
@@ -58,8 +57,6 @@ cluster:
 
   # With more nodes than copies: the replicas of a node that stays silent are rebuilt on the others after this time.
   # heal_after: 15m
-  # Among six or more nodes, others take over the limits of a shard without a leader.
-  # limit_failover: true
   # A shard that a smaller cluster no longer needs is deleted when it has been empty for this time.
   # retire_after: 1d
   # The availability zone, room or rack of this machine. With three zones, the loss of one stops no mail.
@@ -97,7 +94,6 @@ admin:
 #   key_file: /etc/postrider/recovery-key
 #   every: 6h
 #   keep: 7
-#   fencing: true
 #   s3:
 #     endpoint: https://s3.example.com
 #     region: us-east-1
@@ -106,7 +102,7 @@ admin:
 #     delete_versions: true
 
 # Set this before an upgrade from that release, to keep the way back open. Removing it makes the upgrade final.
-# rollback_to: 0.5.0
+# rollback_to: 0.6.0
 
 # The schedulers make and share the master key that encrypts stored DKIM keys and webhook secrets, unless you supply it:
 # customers:

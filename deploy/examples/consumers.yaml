@@ -3,7 +3,6 @@
 #
 #   postrider config check consumers.yaml
 hostname: mail.example.com
-written_for: 0.6.0
 
 events:
   consumers:

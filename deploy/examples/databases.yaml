@@ -6,7 +6,6 @@
 #   postrider table check -c databases.yaml                    connects to each server and tries each query
 #   postrider table query aliases info@example.com -c databases.yaml
 hostname: mail.example.com
-written_for: 0.6.0
 
 tables:
   - name: domains

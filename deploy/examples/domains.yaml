@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=postrider.schema.json
 # The DNS records of customers' sending domains, how the cluster checks them, and their webhooks. See docs/send/domains.md.
 hostname: mail.example.net
-written_for: 0.6.0
 
 # Your own signature beside each customer's, and your name in Gmail's Feedback-ID field.
 # dkim:
@@ -13,22 +12,13 @@ written_for: 0.6.0
 # See docs/service/plans.md and docs/service/support.md.
 # ingress:
 #   transactional_reserve: 10%
-#   http: {whole_batches: true}
 events:
-  refusals: true
   subjects: true
 
 customers:
   # See docs/service/self-service.md and docs/service/protections.md.
   self_service: true
-  narrow_credentials: true
-  domain_claims: true
-  refuse_ambiguous_delete: true
   # own_tenants: [ghost]
-  # own_tenants_shared: true
-  purge_deleted: at_once
-  deletion_notices: 2
-  protect_domains: true
   hide_client: true
   domains:
     mx: mail.example.net              # takes the bounces of all return paths
@@ -51,10 +41,3 @@ customers:
     connections: 512
     timeout: 15s
     retry_max: 5m
-    skip_refused: true
-
-# See docs/service/shares.md.
-fair_shares:
-  mail: true
-  event_log: true
-  admin_api: true

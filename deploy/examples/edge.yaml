@@ -7,7 +7,6 @@
 #   postrider explain -c edge.yaml --client 192.0.2.20 --helo mx.example.org --from a@example.org --to anna@example.com
 
 hostname: mx.example.com
-written_for: 0.6.0
 data_dir: /var/lib/postrider
 
 ingress:

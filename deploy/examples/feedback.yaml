@@ -1,6 +1,5 @@
 # A sender of newsletters that hears of later bounces, complaints and unsubscriptions. See docs/events/feedback.md.
 hostname: mail.example.com
-written_for: 0.6.0
 
 ingress:
   listeners:
@@ -24,8 +23,6 @@ feedback:
     domain: bounces.example.com                      # needs MX and SPF records
     prefix: bounce
     via_relay: false                                 # true only if your relay takes these senders
-    with_notify: false                               # a sender that asks for DSNs gets them itself
-    keep_aligned: true                               # no return path where it would break DMARC
   complaint_addresses: [fbl@bounces.example.com]
   max_age: 30d
   forward_to: postmaster@example.com

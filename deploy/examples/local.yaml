@@ -3,7 +3,6 @@
 #
 #   systemctl enable --now postrider-local
 hostname: mail.example.com
-written_for: 0.6.0
 
 ingress:
   own_domains: [example.com, tickets.example.com]
@@ -44,7 +43,6 @@ local:
   default_user: nobody
   timeout: 9m
   concurrency: 2
-  destination_per_user: true
   socket: /run/postrider-local/socket
   deliverer_user: postrider
   virtual:

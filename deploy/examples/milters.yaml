@@ -3,7 +3,6 @@
 #
 #   postrider config check milters.yaml
 hostname: mx.example.com
-written_for: 0.6.0
 
 ingress:
   listeners:

@@ -6,7 +6,6 @@
 #
 # What they refuse, and how long they want silence then, comes with Postrider: postrider reply list
 hostname: mx.example.com
-written_for: 0.6.0
 
 # Google, Microsoft, Yahoo, Apple and Orange by their mail exchangers, so company domains are in it too: postrider reply shipped
 provider_file: shipped

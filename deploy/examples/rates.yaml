@@ -4,7 +4,6 @@
 #   postrider config check rates.yaml
 #   postrider rates
 hostname: mx.example.com
-written_for: 0.6.0
 
 ingress:
   listeners:
@@ -51,8 +50,6 @@ ingress:
       warn_only: true
   # What happens when no scheduler answers: accept (each thread then applies the limits by itself), or refuse.
   # rates_unanswered: accept
-  # SMTP mail with a stored credential counts for its tenant.
-  # rates_by_credential: true
 
   # Pause before each reply to a client that has made as many errors as soft_errors says.
   # limits:

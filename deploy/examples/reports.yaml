@@ -3,7 +3,6 @@
 #
 #   postrider config check reports.yaml
 hostname: mx.example.com
-written_for: 0.6.0
 
 ingress:
   listeners:

@@ -7,7 +7,6 @@
 #   postrider explain -c restrictions.yaml --client 192.0.2.20 --helo mx.example.org --from a@example.org --to user@example.com
 
 hostname: mail.example.com
-written_for: 0.6.0
 data_dir: /var/lib/postrider
 # While you try out new rules, true turns every rejection and bounce into a deferral.
 soft_bounce: false

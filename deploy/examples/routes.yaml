@@ -4,7 +4,6 @@
 #   postrider config check routes.yaml
 #   postrider explain --from invoices@billing.example.com --to anna@example.org
 hostname: mx.example.com
-written_for: 0.6.0
 
 ingress:
   listeners:
@@ -48,7 +47,6 @@ routes:
 routing:
   recipient_tables: [transport]
   sender_tables: [relays]
-  # follow_changes: true
 
 tables:
   - name: transport

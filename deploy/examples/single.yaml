@@ -16,10 +16,6 @@
 # address back to the name.
 hostname: mail.example.com
 
-# Turns on provider limits, suppression, events, statistics and other defaults of this release.
-# `postrider config check` says what a higher value would change.
-written_for: 0.6.0
-
 # Directory of the queue. It must be on a local disk that honours fsync, and only one scheduler may use it.
 data_dir: /var/lib/postrider
 # Directory for the sockets of the bus and the admin API.
@@ -192,7 +188,6 @@ queue:
   # retry_jitter: 25%
   # An extra, early retry for transactional mail; 0: none.
   # retry_transactional: 1m
-  # probe_unreachable: true
   # When a deliverer stops responding, its messages are given to another one after this time.
   # hold_time: 15m
   # Free space on the volume of data_dir. Below low, new mail is refused (452); below floor, the scheduler stops.

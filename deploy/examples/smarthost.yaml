@@ -9,7 +9,6 @@
 #   postrider run -c smarthost.yaml
 
 hostname: app.example.com
-written_for: 0.6.0
 data_dir: /var/lib/postrider
 
 ingress:

@@ -8,7 +8,6 @@
 #   postrider sources -c sources.yaml
 
 hostname: mail.example.com
-written_for: 0.6.0
 data_dir: /var/lib/postrider
 
 ingress:
@@ -59,10 +58,6 @@ pools:
 # When a host refuses a source, transactional mail leaves from another one of its pool. When it has refused all of them for a while,
 # such mail goes to these relays, if there are any; otherwise it waits. A route can have a when_blocked of its own.
 delivery:
-  # A domain that gets little mail gets it from one source, over fewer connections.
-  source_by_domain: true
-  # A warm-up grows with the mail that each provider accepts, not with the date.
-  warmup_by_volume: true
   # when_blocked: ["[smtp.provider.example]:587"]
   when_blocked_after: 10m
   when_blocked_classes: [transactional]
@@ -104,7 +99,3 @@ replies:
     seen: "2026-11, in our log"
 # All rules from a file of your own, instead of the shipped ones.
 # reply_file: /etc/postrider/replies.yaml
-# With the built-in rules, replies about volume slow mail down instead of starting a back-off.
-# adaptive_replies: true
-# Mail stays queued while a destination rejects all of it with the same reply.
-# count_refusals: true

@@ -8,7 +8,6 @@
 #   postrider run -c submission.yaml
 
 hostname: mail.example.com
-written_for: 0.6.0
 data_dir: /var/lib/postrider
 
 ingress:

@@ -4,7 +4,6 @@
 #   postrider config check tenants.yaml
 #   postrider explain --to ann@example.net --listener apps
 hostname: mx.example.com
-written_for: 0.6.0
 
 ingress:
   listeners:
@@ -80,7 +79,6 @@ reputation:
   guard:
     enabled: false                 # needs statistics.enabled
     window: 1d
-    by_class: true
     min_recipients: 500
     min_complaints: 3
     slow: {bounces: 5%, complaints: 0.1%, rate: 10/min}

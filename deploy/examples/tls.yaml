@@ -4,7 +4,6 @@
 #   postrider config check tls.yaml
 #   postrider tls example.org
 hostname: mx.example.com
-written_for: 0.6.0
 
 ingress:
   listeners:

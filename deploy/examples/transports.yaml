@@ -1,7 +1,6 @@
 # Options that Postfix sets for single services in master.cf, ciphers, and smarthost logins by sender.
 # See docs/send/routes.md and docs/send/smarthost.md. Lines in comments need files or programs of your own.
 hostname: mail.example.com
-written_for: 0.6.0
 
 ingress:
   trusted_networks: [127.0.0.0/8]
@@ -35,7 +34,6 @@ delivery:
   # dane_unsigned_mx: true
   # credentials_table: sasl_passwd
   # credentials_by_sender: true
-  # credentials_any_spelling: true
   # credentials_tls: verified
   # credentials_mechanisms: [PLAIN, LOGIN]
   # status_filter: [/etc/postrider/statuses]

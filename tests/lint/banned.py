@@ -21,10 +21,6 @@ WORDS = [
      "the allocator is pr_malloc and friends"),
     (r"#\s*define\s+NDEBUG\b", CODE, "", "assertions are part of the program"),
     (r"[-/]DNDEBUG\b", (".txt", ".cmake", ".json", ".sh"), "", "assertions are part of the program"),
-    (r"\bwritten_for\b", CODE, "common ingress scheduler deliverer deploy",
-     "name a setting, and choose its default in common/conf/schema/defaults.c"),
-    (r"([<>]=?|[=!]=|\bcase)\s*PR_RELEASE_|\bPR_RELEASE_\w+\s*([<>]|[=!]=)", CODE, "",
-     "releases are compared only for defaults and notes"),
     (r"\btime\.sleep\b", (".py",), "tests/e2e", "wait on a condition with a deadline (harness.wait)"),
 ]
 # Words looked for in whole files, comments included.
@@ -36,12 +32,6 @@ JSON_PIECE = re.compile(r"""^"(?:%[sc]|\\n|[][{}, ])*(?:\\"[\w$-]+\\"|'[\w$-]+')
 # path -> patterns' words that are right there, with the reason.
 EXCEPTIONS = {
     "common/base/alloc.c": {"malloc": "the allocator itself", "calloc": "", "realloc": ""},
-    "common/conf/config.h": {"written_for": "the field"},
-    "common/conf/load/index.c": {"written_for": "looks up defaults"},
-    "common/conf/load/load.c": {"written_for": "looks up defaults"},
-    "common/conf/tools/show.c": {"written_for": "looks up defaults"},
-    "common/conf/validate/local_check.c": {"written_for": "a warning about what 0.3.0 wrote", "PR_RELEASE_": ""},
-    "common/conf/validate/upgrade.c": {"written_for": "notes and warnings", "PR_RELEASE_": ""},
     "CMakeLists.txt": {"-DNDEBUG": "strips it from CMake's own flags"},
     "tests/e2e/harness/wait.py": {"time.sleep": "the poll of wait_until"},
     "tests/e2e/harness/idle.py": {"time.sleep": "the poll for busy threads"},

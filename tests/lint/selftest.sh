@@ -73,8 +73,6 @@ plant banned common/net/x.c '#define NDEBUG 1' 'assertions'
 plant banned cmake/o.cmake 'add_compile_definitions(-DNDEBUG)' 'assertions'
 plant banned common/net/x.c 'pr_buf_printf(b, "{\"n\": %u}", n);' 'pr_json'
 plant banned common/net/x.c 'pr_buf_printf(b, ",\"%s\":", key);' 'pr_json'
-plant banned common/net/x.c 'bool on = c->written_for > 2;' 'name a setting'
-plant banned common/net/x.c 'bool on = release >= PR_RELEASE_0_4;' 'releases are compared'
 plant banned common/net/x.c '/* TODO later */' 'finish it'
 tree
 echo '/* never strcpy or rocksdb_flush */ const char *s = "atoi, like {\"n\": 1}";' >"$tmp/t/common/net/x.c"

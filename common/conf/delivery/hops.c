@@ -52,7 +52,7 @@ int pr_config_next_hop(const struct pr_config *c, struct pr_slice text, struct p
     struct pr_buf key = {0};
     bool hop = pr_slice_find(text, ':') != SIZE_MAX || pr_slice_find(text, '[') != SIZE_MAX;
     int rc = hop && pr_conf_parse_route(text, &arena, &r, &f) == 0 ? PR_ENOTFOUND : PR_EPARSE;
-    if (rc == PR_ENOTFOUND && pr_conf_is_user(text) && c->local.destination_per_user) {
+    if (rc == PR_ENOTFOUND && pr_conf_is_user(text)) {
         *ret = text;
         rc = PR_OK;
     }

@@ -43,7 +43,7 @@ void pr_config_separate_local(const struct pr_config *c, struct mail_rcpt *rcpts
     for (size_t i = 0; i < n && n <= SEPARATE_MAX; i++) {
         const struct pr_conf_route *route = pr_config_route(c, rcpts[i].way);
         rcpts[i].alone = pr_route_kind(route)->as_user && !pr_conf_is_filter(rcpts[i].way);
-        if (rcpts[i].alone && pr_route_is_local(route) && !route->has_limits && c->local.destination_per_user)
+        if (rcpts[i].alone && pr_route_is_local(route) && !route->has_limits)
             rcpts[i].way = key_of_user(c, &rcpts[i], arena);
     }
 }

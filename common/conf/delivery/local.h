@@ -8,7 +8,7 @@
 #include "common/conf/config.h"
 #include "common/mail/envelope.h"
 
-/* With local.destination_per_user each Unix user is a destination, "local:NAME", which stands in the routing key. */
+/* Each Unix user is a destination, "local:NAME", which stands in the routing key. */
 #define PR_LOCAL_HOP "local:"
 static inline bool pr_conf_is_user(struct pr_slice name)
 {

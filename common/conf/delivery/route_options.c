@@ -34,18 +34,6 @@ static void add_sender_keys(const struct pr_config *c, struct pr_slice sender, s
     pr_buf_printf(out, "%.*s%c", PR_SLICE_ARG(domain), 0);
 }
 
-/* A line that an earlier release did not find must not begin to send a password, and to need TLS for it. */
-static void add_released_spellings(const struct pr_conf_route *hop, struct pr_buf *out)
-{
-    static const struct {
-        uint16_t port;
-        const char *text;
-    } ports[] = {{25, ""}, {25, ":smtp"}, {587, ":submission"}, {465, ":smtps"}, {465, ":submissions"}};
-    for (size_t i = 0; i < PR_ARRAY_LEN(ports); i++)
-        if (ports[i].port == hop->next_hop.port)
-            pr_buf_printf(out, hop->mx_of_host ? "%s%s%c" : "[%s]%s%c", hop->next_hop.host, ports[i].text, 0);
-}
-
 void pr_route_login_keys(const struct pr_config *c, const struct pr_conf_route *hop, struct pr_slice sender,
                          struct pr_buf *out)
 {
@@ -56,10 +44,7 @@ void pr_route_login_keys(const struct pr_config *c, const struct pr_conf_route *
     if (hop->own.credentials_table == NULL && pr_config_credentials(c, pr_slice_str(hop->text)) != NULL)
         return;
     pr_buf_printf(out, "%s%c%s%c", hop->text, 0, hop->next_hop.host, 0);
-    if (c->delivery.credentials_any_spelling)
-        pr_postfix_hop_spellings(hop, out);
-    else
-        add_released_spellings(hop, out);
+    pr_postfix_hop_spellings(hop, out);
 }
 
 enum pr_hop_login pr_config_table_login(const struct pr_config *c)

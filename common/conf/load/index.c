@@ -81,7 +81,7 @@ void pr_conf_index(struct pr_config *c)
 {
     struct conf_impl *impl = conf_impl(c);
     struct pr_arena *arena = &impl->arena;
-    struct conf_decoder d = {.schema = &pr_conf_schema, .arena = arena, .release = c->written_for};
+    struct conf_decoder d = {.schema = &pr_conf_schema, .arena = arena};
     impl->default_route = (struct pr_conf_route){.domain = pr_arena_cstr(arena, PR_SLICE_LIT("*")),
                                                  .kind = PR_ROUTE_MX,
                                                  .text = pr_arena_cstr(arena, PR_SLICE_LIT("mx"))};

@@ -35,7 +35,7 @@ static struct pr_conf_listener *new_listener(struct pr_config *c, struct pr_slic
     struct pr_arena *arena = &conf_impl(c)->arena;
     struct pr_conf_listener *l = pr_arena_zalloc(arena, sizeof *l);
     const struct conf_item *list = pr_conf_schema_find(&pr_conf_schema, "ingress.listeners");
-    struct conf_decoder d = {.schema = &pr_conf_schema, .arena = arena, .release = c->written_for};
+    struct conf_decoder d = {.schema = &pr_conf_schema, .arena = arena};
     pr_conf_set_defaults(&d, list, l);
     l->name = pr_arena_cstr(arena, name);
     return l;
@@ -145,7 +145,7 @@ static int load_text(const struct purpose *p, struct pr_conf_report *report, str
     struct conf_parts parts = {.report = report, .nodes = &nodes, .kept = &impl->arena, .draft = p->draft};
     pr_conf_parts_read(&parts);
     impl->last_part = parts.last;
-    struct conf_node *root = parts.root;
+    struct conf_node *root = pr_conf_root_or_empty(parts.root, &nodes);
     bool readable = !parts.incomplete;
     pr_conf_provider_file_add(c, root, dir, &nodes, report);
     struct conf_decoder d = {&pr_conf_schema, &impl->arena, report, dir, .origins = &impl->origins};

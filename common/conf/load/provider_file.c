@@ -4,7 +4,6 @@
 #include "common/base/text.h"
 #include "common/conf/delivery/site.h"
 #include "common/conf/impl.h"
-#include "common/conf/schema/defaults.h"
 #include "common/mail/address.h"
 
 extern const struct pr_embedded pr_conf_providers_yaml;
@@ -162,8 +161,7 @@ void pr_conf_provider_file_add(struct pr_config *c, struct conf_node *root, cons
     if (rules.len > 0)
         pr_conf_report_file(report, dir, rules);
     if (setting == NULL)
-        name = pr_slice_str(
-            pr_conf_default_in(pr_conf_release_of(root), pr_conf_schema_find(&pr_conf_schema, "provider_file")));
+        name = pr_slice_str(CONF_SHIPPED);
     if (name.len == 0 || pr_slice_eq_str(name, "none") || pr_slice_eq_str(pr_slice_str(report->file), PR_CONF_RUNNING))
         return;
     if (setting != NULL && !pr_slice_eq_str(name, CONF_SHIPPED)) {

@@ -3,7 +3,7 @@
 #include "common/base/assert.h"
 #include "common/base/suggest.h"
 #include "common/conf/parse/value.h"
-#include "common/conf/schema/defaults.h"
+#include "common/conf/schema/retired.h"
 #include "common/sys/broker.h"
 
 #define SECRET_FILE PR_SLICE_LIT("file:")
@@ -106,13 +106,12 @@ static void default_list(struct conf_decoder *d, const struct conf_item *item, c
 void pr_conf_set_defaults(struct conf_decoder *d, const struct conf_item *parent, void *base)
 {
     for (const struct conf_item *item = NULL; (item = pr_conf_next_child(d->schema, parent, item)) != NULL;) {
-        const char *def = pr_conf_default_in(d->release, item);
         if (item->type == CONF_SECTION)
             pr_conf_set_defaults(d, item, base);
-        else if (def != NULL && (item->flags & CONF_F_LIST))
-            default_list(d, item, def, base);
-        else if (def != NULL)
-            parse_default(d, item, pr_slice_str(def), field_of(base, item->offset));
+        else if (item->def != NULL && (item->flags & CONF_F_LIST))
+            default_list(d, item, item->def, base);
+        else if (item->def != NULL)
+            parse_default(d, item, pr_slice_str(item->def), field_of(base, item->offset));
     }
 }
 
@@ -300,6 +299,21 @@ static void unknown_key(struct conf_decoder *d, const struct conf_item *parent, 
     pr_buf_fini(&hint);
 }
 
+/* Warns of the key if it is retired, or of each key in it if it is a retired section. within: NULL at the top. */
+static bool skip_retired(struct conf_decoder *d, const char *within, const struct conf_node *n)
+{
+    struct pr_buf room = {0};
+    pr_buf_printf(&room, "%s%s%.*s", within == NULL ? "" : within, within == NULL ? "" : ".", PR_SLICE_ARG(n->key));
+    const char *path = pr_buf_cstr(&room);
+    bool retired = pr_conf_is_retired(path);
+    if (retired && n->kind != CONF_NODE_MAP)
+        conf_warning(d->report, n->key_mark, PR_CONF_RETIRED_HINT, "%s " PR_CONF_RETIRED_TEXT, path);
+    for (const struct conf_node *child = n->first; retired && n->kind == CONF_NODE_MAP && child != NULL; child = child->next)
+        retired = skip_retired(d, path, child);
+    pr_buf_fini(&room);
+    return retired;
+}
+
 static void decode_map(struct conf_decoder *d, const struct conf_item *parent, const struct conf_node *n, void *base,
                        const void *element);
 
@@ -413,6 +427,8 @@ static void decode_map(struct conf_decoder *d, const struct conf_item *parent, c
 {
     for (const struct conf_node *child = n->first; child != NULL; child = child->next) {
         const struct conf_item *item = pr_conf_schema_child(d->schema, parent, child->key);
+        if (skip_retired(d, parent == NULL ? NULL : parent->path, child))
+            continue;
         if (item == NULL)
             unknown_key(d, parent, element, child);
         else
@@ -420,23 +436,18 @@ static void decode_map(struct conf_decoder *d, const struct conf_item *parent, c
     }
 }
 
-/* Needed before any default is set. A wrong value is reported when its turn comes. */
-enum pr_release pr_conf_release_of(const struct conf_node *root)
+struct conf_node *pr_conf_root_or_empty(struct conf_node *root, struct pr_arena *arena)
 {
-    for (const struct conf_node *n = root == NULL ? NULL : root->first; n != NULL; n = n->next) {
-        size_t i = pr_slice_eq_str(n->key, "written_for") ? pr_conf_choice_find(PR_RELEASES, n->text) : SIZE_MAX;
-        if (i != SIZE_MAX)
-            return (enum pr_release)i;
-    }
-    return PR_RELEASE_0_1;
+    if (root != NULL && !is_null(root))
+        return root;
+    root = pr_arena_zalloc(arena, sizeof *root);
+    root->kind = CONF_NODE_MAP;
+    return root;
 }
 
 void pr_conf_decode(struct conf_decoder *d, const struct conf_node *root, void *dest)
 {
-    d->release = pr_conf_release_of(root);
     pr_conf_set_defaults(d, NULL, dest);
-    if (root == NULL || is_null(root))
-        return;
     if (root->kind != CONF_NODE_MAP) {
         conf_error(d->report, root->mark, "like hostname: mail.example.com", "the file is %s, not %s",
                    kind_name(root->kind), kind_name(CONF_NODE_MAP));

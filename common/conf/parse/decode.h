@@ -21,12 +21,11 @@ struct conf_decoder {
     struct pr_conf_report *report;
     const char *dir; /* folder of the file; or NULL */
     struct pr_map *origins; /* (item, element) -> struct conf_origin in the arena */
-    enum pr_release release; /* whose defaults apply; pr_conf_decode sets it */
 };
 
-/* Whose defaults the file asks for. root may be NULL. */
-enum pr_release pr_conf_release_of(const struct conf_node *root);
-/* Sets dest (zeroed) to the defaults, then to the values in root. root may be NULL. */
+/* A file without settings, or no file (root NULL), is an empty map. */
+struct conf_node *pr_conf_root_or_empty(struct conf_node *root, struct pr_arena *arena);
+/* Sets dest (zeroed) to the defaults, then to the values in root. */
 void pr_conf_decode(struct conf_decoder *d, const struct conf_node *root, void *dest);
 /* Sets the defaults of everything directly in parent (NULL: the top) at base; lists of maps have their own base. */
 void pr_conf_set_defaults(struct conf_decoder *d, const struct conf_item *parent, void *base);

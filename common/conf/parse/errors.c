@@ -148,7 +148,7 @@ static struct pr_conf_message *add_message(struct pr_conf_errors *e, enum pr_con
 {
     if (severity == PR_CONF_ERROR)
         e->n_errors++;
-    else if (severity != PR_CONF_NOTE)
+    else
         e->n_warnings++;
     e->n_faults += severity == PR_CONF_FAULT;
     if (e->n == PR_CONF_MESSAGES_MAX) {
@@ -233,7 +233,7 @@ static void render_caret(const char *line, unsigned col, struct pr_buf *out)
     pr_buf_str(out, "^\n");
 }
 
-static const char *const severities[] = {[PR_CONF_ERROR] = "error", [PR_CONF_WARNING] = "warning", [PR_CONF_NOTE] = "note"};
+static const char *const severities[] = {[PR_CONF_ERROR] = "error", [PR_CONF_WARNING] = "warning"};
 
 void pr_conf_errors_render(const struct pr_conf_errors *e, struct pr_buf *out)
 {

@@ -148,7 +148,11 @@ const struct conf_lost_rule *pr_conf_lost_rule(const char *path)
     return &needed;
 }
 
-bool pr_conf_lost_is_vital(const struct conf_item *item) { return strncmp(item->path, "cluster.", strlen("cluster.")) == 0; }
+/* A start without rollback_to would make an upgrade final. */
+bool pr_conf_lost_is_vital(const struct conf_item *item)
+{
+    return strncmp(item->path, "cluster.", strlen("cluster.")) == 0 || strcmp(item->path, "rollback_to") == 0;
+}
 
 void pr_conf_lost_add(struct pr_config *c, const struct pr_conf_lost *l, const struct conf_item *item)
 {

@@ -33,8 +33,7 @@ struct principal pr_config_user(const struct pr_config *c, struct pr_slice login
 void pr_conf_marks_header(const struct pr_config *c, const struct mail_envelope *e, bool any_tenant, struct pr_buf *out)
 {
     /* Mail that comes back without a class would bypass opt-outs. */
-    bool names_class =
-        e->class_ != MAIL_CLASS_NORMAL || (c->ingress.detect_list_mail && e->audience != MAIL_AUDIENCE_INDIVIDUAL);
+    bool names_class = e->class_ != MAIL_CLASS_NORMAL || e->audience != MAIL_AUDIENCE_INDIVIDUAL;
     const struct pr_slice said[MAIL_FIELD_NR] = {
         [MAIL_MARK_TENANT] = pr_slice_eq_str(e->tenant, "default") && !any_tenant ? pr_slice("", 0) : e->tenant,
         [MAIL_MARK_CLASS] = pr_slice_str(names_class ? pr_mail_class_names[e->class_] : ""),

@@ -12,7 +12,7 @@
      .help = "Time from the start of one backup to the next."},
     {.path = "backup.keep", .type = CONF_UINT, FIELD(backup.keep), .def = "7", .min = 1, .max = 10000,
      .help = "Number of complete backups that are kept."},
-    {.path = "backup.fencing", .type = CONF_BOOL, FIELD(backup.fencing), .def = "false",
+    {.path = "backup.fencing", .type = CONF_BOOL, FIELD(backup.fencing), .def = "true",
      .help = "Pause delivery when the storage shows that this machine or cluster was replaced, reverted or cloned. "
              "While another cluster writes there, `postrider restore` then needs --take-over, and a claim is refused. "
              "A gap in the journal starts a backup at once."},
@@ -28,5 +28,5 @@
              "aws_session_token. It is read for each request."},
     {.path = "backup.s3.path_style", .type = CONF_BOOL, FIELD(backup.s3.path_style), .def = "true",
      .help = "Address the bucket as https://SERVER/BUCKET. With false, it is https://BUCKET.SERVER."},
-    {.path = "backup.s3.delete_versions", .type = CONF_BOOL, FIELD(backup.s3.delete_versions), .def = "false",
+    {.path = "backup.s3.delete_versions", .type = CONF_BOOL, FIELD(backup.s3.delete_versions), .def = "true",
      .help = "In a bucket with versioning, purge the versions of what Postrider itself has deleted or overwritten."},

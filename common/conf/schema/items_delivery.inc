@@ -4,7 +4,7 @@
      .reload = PR_CONF_RESTART, .help = "Number of worker threads; 0: one for each core, up to 32, as far as the memory allows."},
     {.path = "delivery.ehlo", .type = CONF_FQDN, FIELD(delivery.ehlo), .def_help = "hostname",
      .help = "EHLO name, if it differs from hostname."},
-    {.path = "delivery.rehearse_to", .type = CONF_STRING, FIELD(delivery.rehearse_to), .def = "none", .max = 254,
+    {.path = "delivery.rehearse_to", .type = CONF_STRING, FIELD(delivery.rehearse_to), .def = "postmaster@gmail.com", .max = 254,
      .help = "`postrider doctor` rehearses a delivery to this address, without sending a message. none: only with --to."},
     {.path = "delivery.smtp_port", .type = CONF_UINT, FIELD(delivery.smtp_port), .def = "25", .min = 1, .max = 65535,
      .help = "Port of mail exchangers."},
@@ -97,14 +97,14 @@
     {.path = "delivery.credentials_table", .type = CONF_STRING, FIELD(delivery.credentials_table), .max = 64,
      .help = "Table of logins for next hops not in credentials. Keys: the next hop as written in routes, then the host alone. Value: "
              "login:password. Its entries are secrets, like tokens."},
-    {.path = "delivery.source_by_domain", .type = CONF_BOOL, FIELD(delivery.source_by_domain), .def = "false",
+    {.path = "delivery.source_by_domain", .type = CONF_BOOL, FIELD(delivery.source_by_domain), .def = "true",
      .help = "The first messages for a domain in ten minutes leave from the same source of their pool, so they can share a connection."},
-    {.path = "delivery.warmup_by_volume", .type = CONF_BOOL, FIELD(delivery.warmup_by_volume), .def = "false",
+    {.path = "delivery.warmup_by_volume", .type = CONF_BOOL, FIELD(delivery.warmup_by_volume), .def = "true",
      .help = "A warm-up budget grows only after a day on which the provider accepted half of it. It keeps room for "
              "transactional mail, and does not count our own bounces. Senders are warned of mail that will expire. "
              "Otherwise it grows with the date."},
     {.path = "delivery.credentials_any_spelling", .type = CONF_BOOL, FIELD(delivery.credentials_any_spelling),
-     .def = "false",
+     .def = "true",
      .help = "A key of credentials_table also matches if it adds :25, or has an IP address without brackets, :ssmtp "
              "or :urd."},
     {.path = "delivery.credentials_by_sender", .type = CONF_BOOL, FIELD(delivery.credentials_by_sender), .def = "false",

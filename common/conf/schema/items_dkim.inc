@@ -23,7 +23,7 @@
      .help = "Fields to sign even if absent, so that nobody can add them. From is always included."},
     {.path = "dkim.also_sign_as", .type = CONF_DOMAIN, FIELD(dkim.also_sign_as), .def_help = "no second signature",
      .help = "Your service's own domain. All submitted mail gets a second signature with its keys in dkim.keys."},
-    {.path = "dkim.via_relay", .type = CONF_ENUM, FIELD(dkim.one_via_relay), .def = "all", .choices = "all|one",
+    {.path = "dkim.via_relay", .type = CONF_ENUM, FIELD(dkim.one_via_relay), .def = "one", .choices = "all|one",
      .help = "Signatures for mail that leaves through a relay host; some providers refuse a second one. one: the "
              "author's, with RSA if there is a choice, or else the one for also_sign_as."},
     {.path = "dkim.feedback_id", .type = CONF_STRING, FIELD(dkim.feedback_id), .max = 15, .def_help = "no Feedback-ID",

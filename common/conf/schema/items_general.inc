@@ -2,11 +2,7 @@
     {.path = "include", .type = CONF_STRING, .flags = CONF_F_LIST, FIELDS(include, n_include), .max = 1024, .def = "",
      .help = "More configuration files, or directories whose *.yaml and *.yml files are read in name order. Sections are merged and "
              "lists are joined; a single value or named entry may appear in only one file."},
-    {.path = "written_for", .type = CONF_ENUM, FIELD(written_for), .def = "0.1.0", .choices = PR_RELEASES,
-     .help = "The release that this configuration was written or last reviewed for. It chooses the defaults of "
-             "some settings. `postrider config check` names those that a higher value would change, and the "
-             "settings that later releases treat differently."},
-    {.path = "rollback_to", .type = CONF_CHOICE, FIELD(rollback_to), .choices = "0.3.0|0.4.0|0.5.0", .def_help = "none",
+    {.path = "rollback_to", .type = CONF_CHOICE, FIELD(rollback_to), .choices = "0.6.0", .def_help = "none",
      .reload = PR_CONF_RESTART,
      .help = "After an upgrade from this release, the queue stays readable for it, and features that store new kinds of data wait. "
              "The upgrade is final once all schedulers have started without the setting."},
@@ -21,7 +17,7 @@
      .help = "`postrider run` runs all three roles in one process. Mail is then not copied between them, which saves up to a third of "
              "the CPU time. If one role fails, all three restart. With cluster.keys their traffic is still encrypted, so little "
              "is saved. It gives up `separate_users`: a flaw in one role then reaches the queue and all keys."},
-    {.path = "separate_users", .type = CONF_BOOL, FIELD(separate_users), .def = "false", .reload = PR_CONF_RESTART,
+    {.path = "separate_users", .type = CONF_BOOL, FIELD(separate_users), .def = "true", .reload = PR_CONF_RESTART,
      .help = "Ingress and deliverer change to the users postrider-ingress and postrider-deliverer, and can read only the files that "
              "their own settings name. The package has these users, and its services the right to change to them. No daemon "
              "writes a core dump."},
@@ -107,7 +103,7 @@
     {.path = "cluster.zone", .type = CONF_STRING, .flags = CONF_F_UNSET, FIELD(cluster.zone), .max = 63,
      .help = "The availability zone, room or rack of this machine. With three zones or more, none has a majority of a shard's replicas. "
              "An empty variable leaves it unset."},
-    {.path = "cluster.limit_failover", .type = CONF_BOOL, FIELD(cluster.limit_failover), .def = "false",
+    {.path = "cluster.limit_failover", .type = CONF_BOOL, FIELD(cluster.limit_failover), .def = "true",
      .help = "Among six or more schedulers, others take over the limits of a shard without a leader. A scheduler "
              "then delivers only while it reaches half of them. Once in force, it cannot be switched off."},
     {.path = "cluster.heal_after", .type = CONF_DURATION, FIELD(cluster.heal_after_ms), .def = "15m", MS, .max = 30 * DAY,

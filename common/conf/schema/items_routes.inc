@@ -170,13 +170,13 @@
      .max = 64, .def_help = "none",
      .help = "By envelope sender, instead of the default route (Postfix: sender_dependent_relayhost_maps). Keys: the address, @domain, "
              "domain, .domain above it, \"<>\"."},
-    {.path = "routing.follow_changes", .type = CONF_BOOL, FIELD(routing.follow_changes), .def = "false",
+    {.path = "routing.follow_changes", .type = CONF_BOOL, FIELD(routing.follow_changes), .def = "true",
      .help = "After a change of routes or pools: mail waits while its scheduler and deliverer disagree about its next hop, a new member of a "
              "pool gets its share of the queued mail, and `msg requeue` chooses the transport again."},
     {.path = "routing.socket_directory", .type = CONF_PATH, FIELD(routing.socket_directory), .def = "/var/spool/postfix",
      .help = "Directory for relative paths in these tables, as in lmtp:unix:private/dovecot-lmtp (Postfix: queue_directory)."},
 
-    {.path = "connections", .type = CONF_ENUM, FIELD(auto_connections), .def = "fixed", .choices = "fixed|auto",
+    {.path = "connections", .type = CONF_ENUM, FIELD(auto_connections), .def = "auto", .choices = "fixed|auto",
      .help = "The default of limits[].connections and delivery.connections. fixed: 20 and 500. auto: both are auto."},
     {.path = "limits", .type = CONF_ENTRIES, FIELDS(limits, n_limits), .max = 20000,
      .help = "Cluster-wide limits for a destination. The most specific entry applies; unset values come from \"*\"."},

@@ -1,7 +1,7 @@
 /* items_statistics.inc - delivery statistics. */
     SECTION("statistics",
             "Delivery figures over time, by tenant, provider, campaign, source, sending domain and class."),
-    {.path = "statistics.enabled", .type = CONF_BOOL, FIELD(statistics.enabled), .def = "false",
+    {.path = "statistics.enabled", .type = CONF_BOOL, FIELD(statistics.enabled), .def = "true",
      .help = "Count the events of the log. This turns the event log on."},
     {.path = "statistics.size", .type = CONF_SIZE, FIELD(statistics.size_bytes), .def = "4GiB", .min = MIB(16),
      .max = GIB(64),

@@ -3,15 +3,15 @@
 #define SUPPRESS_KEEP(cause) .type = CONF_DURATION, FIELD(suppression.cause.keep_ms), MS, .max = 3650 * DAY
     SECTION("suppression", "Addresses that get no more mail from our clients: dead ones, and recipients who have complained or unsubscribed. Each "
                            "tenant has its own list."),
-    {.path = "suppression.enabled", .type = CONF_BOOL, FIELD(suppression.enabled), .def = "false",
+    {.path = "suppression.enabled", .type = CONF_BOOL, FIELD(suppression.enabled), .def = "true",
      .help = "Keep the list and obey it. This turns the event log on."},
-    {.path = "suppression.null_sender", .type = CONF_BOOL, FIELD(suppression.null_sender), .def = "false",
+    {.path = "suppression.null_sender", .type = CONF_BOOL, FIELD(suppression.null_sender), .def = "true",
      .help = "The list also applies to mail with a null sender, if it comes from a tenant's login or by HTTP. "
              "For a credential with protections it always does."},
-    {.path = "suppression.at_injection", .type = CONF_ENUM, FIELD(suppression.at_injection), .def = "refuse", .choices = "refuse|drop",
+    {.path = "suppression.at_injection", .type = CONF_ENUM, FIELD(suppression.at_injection), .def = "drop", .choices = "refuse|drop",
      .help = "For new mail to a listed address. refuse: 550 at RCPT, an error by HTTP. "
              "drop: accept it, and log an event instead of sending it."},
-    {.path = "suppression.import_needs_cause", .type = CONF_BOOL, FIELD(suppression.import_needs_cause), .def = "false",
+    {.path = "suppression.import_needs_cause", .type = CONF_BOOL, FIELD(suppression.import_needs_cause), .def = "true",
      .help = "`postrider suppress import` skips a row if neither the file nor --cause gives its cause. "
              "false: it becomes a manual entry, which stops all mail forever."},
     SECTION("suppression.bounce", "Addresses that have hard-bounced, in the SMTP session or asynchronously. Blocks and expiry never "

@@ -8,7 +8,7 @@
 #include "common/base/scan.h"
 #include "common/base/suggest.h"
 #include "common/conf/tools/edit_key.h"
-#include "common/conf/schema/schema.h"
+#include "common/conf/schema/retired.h"
 
 enum { DEPTH_MAX = 8, INDENT = 2 };
 
@@ -195,6 +195,10 @@ static bool change(struct edit *e, struct pr_slice by, struct pr_buf *out)
 static bool find_item(struct edit *e, const char *path)
 {
     struct pr_suggest s;
+    if (pr_conf_is_retired(path)) {
+        pr_buf_printf(e->error, "%s " PR_CONF_RETIRED_TEXT, path);
+        return false;
+    }
     e->item = pr_conf_schema_find(&pr_conf_schema, path);
     if (e->item == NULL || strstr(path, "[]") != NULL) {
         pr_suggest_init(&s, pr_slice_str(path));

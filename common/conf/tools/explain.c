@@ -4,7 +4,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/conditions.h"
 #include "common/conf/load.h"
-#include "common/conf/schema/defaults.h"
+#include "common/conf/schema/retired.h"
 #include "common/conf/schema/postfix_names.h"
 #include "common/conf/schema/schema.h"
 
@@ -16,11 +16,8 @@ static void describe(const struct conf_item *item, struct pr_buf *out)
     else if (item->type != CONF_SECTION && item->type != CONF_ENTRIES && pr_conf_types[item->type].example != NULL)
         pr_buf_printf(out, "  value: %s\n", pr_conf_types[item->type].example);
     const char *def = item->def != NULL ? item->def : item->def_help;
-    if (def != NULL) {
-        pr_buf_printf(out, "  default: %s", def[0] == '\0' ? "none" : def);
-        pr_conf_defaults_describe(item, "", out);
-        pr_buf_char(out, '\n');
-    }
+    if (def != NULL)
+        pr_buf_printf(out, "  default: %s\n", def[0] == '\0' ? "none" : def);
     if (item->reload == PR_CONF_RESTART && item->type != CONF_SECTION)
         pr_buf_str(out, "  takes effect after a restart\n");
     const char *before = "  Postfix: ";
@@ -96,7 +93,12 @@ bool pr_conf_explain(struct pr_slice name, struct pr_buf *out)
     struct pr_buf path = {0};
     pr_buf_add(&path, name);
     const struct conf_item *item = pr_conf_schema_find(&pr_conf_schema, pr_buf_cstr(&path));
+    bool retired = pr_conf_is_retired(pr_buf_cstr(&path));
     pr_buf_fini(&path);
+    if (retired) {
+        pr_buf_printf(out, "%.*s " PR_CONF_RETIRED_TEXT ": " PR_CONF_RETIRED_HINT "\n", PR_SLICE_ARG(name));
+        return true;
+    }
     const struct conf_postfix_name *p = item == NULL ? pr_conf_postfix_name_find(name) : NULL;
     if (item == NULL && p == NULL)
         return false;

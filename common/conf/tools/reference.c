@@ -1,6 +1,5 @@
 /* reference.c - writes the reference page of the configuration from the schema table. */
 #include "common/conf/load.h"
-#include "common/conf/schema/defaults.h"
 #include "common/conf/schema/postfix_names.h"
 #include "common/conf/schema/schema.h"
 #include "common/conf/parse/value.h"
@@ -82,7 +81,6 @@ static void rows(const struct conf_item *parent, struct pr_buf *out)
         type_cell(item, out);
         pr_buf_str(out, " | ");
         default_cell(item, out);
-        pr_conf_defaults_describe(item, "`", out);
         pr_buf_str(out, " | ");
         help_cell(item, out);
         pr_buf_str(out, item->reload == PR_CONF_RESTART ? " *Restart.* |\n" : " |\n");

@@ -2,7 +2,6 @@
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/conf/conditions.h"
-#include "common/conf/schema/defaults.h"
 #include "common/conf/tools/changed.h"
 #include "common/conf/impl.h"
 #include "common/conf/load.h"
@@ -100,15 +99,14 @@ void pr_conf_list_text(const struct conf_item *item, const void *base, struct pr
     }
 }
 
-static bool is_default(const struct pr_config *c, const struct conf_item *item, const void *base)
+static bool is_default(const struct conf_item *item, const void *base)
 {
-    const char *def = pr_conf_default_in(c->written_for, item);
     struct pr_buf text = {0};
     if (item->flags & CONF_F_LIST)
         pr_conf_list_text(item, base, &text);
     else if (!pr_conf_value_text(item, field_of(base, item->offset), &text))
         return true;
-    bool same = def != NULL && pr_slice_eq_str(pr_buf_slice(&text), def);
+    bool same = item->def != NULL && pr_slice_eq_str(pr_buf_slice(&text), item->def);
     pr_buf_fini(&text);
     return same;
 }
@@ -117,7 +115,7 @@ bool pr_config_changes(const struct pr_config *c, const char *path, const void *
 {
     const struct conf_item *item = pr_conf_schema_find(&pr_conf_schema, path);
     return item != NULL && pr_conf_origin_find(&conf_impl(c)->origins, item, element) != NULL &&
-           (item->type == CONF_ENTRIES || !is_default(c, item, element != NULL ? element : c));
+           (item->type == CONF_ENTRIES || !is_default(item, element != NULL ? element : c));
 }
 
 /* Writes the values of a list on one line, because they are short. */
@@ -236,7 +234,7 @@ static void show_value(const struct show *s, const struct conf_item *item, const
     }
     if (s->non_default && !(item->flags & CONF_F_KEY) &&
         (pr_conf_origin_find(s->origins, item, element) == NULL ||
-         (item->type != CONF_ENTRIES && !reserve && is_default(s->c, item, base))))
+         (item->type != CONF_ENTRIES && !reserve && is_default(item, base))))
         return;
     if (item->type == CONF_ENTRIES)
         show_entries(s, item, base, depth, out);
@@ -260,14 +258,6 @@ static void show_part(const struct show *s, const struct conf_item *item, const 
     pr_buf_printf(out, "  # %s:%u", o->mark.part->name, o->mark.line);
 }
 
-static void show_release(const struct show *s, const struct conf_item *item, const void *element, struct pr_buf *out)
-{
-    enum pr_release release = s->c->written_for;
-    if (!s->json && !s->marks && pr_conf_default_in(release, item) != item->def &&
-        pr_conf_origin_find(s->origins, item, element) == NULL)
-        pr_buf_printf(out, "  # default of written_for %.*s", PR_SLICE_ARG(pr_conf_release_name(release)));
-}
-
 /* Writes the lines of the group without a final line break. */
 static void show_group(const struct show *s, const struct conf_item *parent, const void *base, const void *element,
                        unsigned depth, struct pr_buf *out)
@@ -286,7 +276,6 @@ static void show_group(const struct show *s, const struct conf_item *parent, con
             if (value.ptr[0] != '\n')
                 pr_buf_char(out, ' ');
             pr_buf_add(out, pr_buf_slice(&value));
-            show_release(s, item, element, out);
             if (element == NULL || (first && parent->type == CONF_ENTRIES && item->type != CONF_SECTION))
                 show_part(s, element == NULL ? item : parent, base, element, out);
             first = false;

@@ -284,7 +284,7 @@ static void check_needs(const struct conf_check *k, const struct listed_rule *l)
             return;
     }
     if (setting != NULL)
-        warn_since(k, PR_RELEASE_0_3, rule_place(k, l, NULL), NULL, "this rule never applies: it needs %s", setting);
+        warn_at(k, rule_place(k, l, NULL), NULL, "this rule never applies: it needs %s", setting);
 }
 
 static void check_rule(const struct conf_check *k, const struct listed_rule *l)
@@ -335,7 +335,7 @@ static void check_dnsbl(const struct conf_check *k)
             check_reply(k, member_place(k, "ingress.dnsbl[].replies", d, j), d->replies[j]);
         for (size_t j = 0; j < i; j++)
             if (is_same_list(d, &k->c->ingress.dnsbl[j]))
-                warn_since(k, PR_RELEASE_0_3, place(k, "ingress.dnsbl[].zone", d), "give each entry its own replies",
+                warn_at(k, place(k, "ingress.dnsbl[].zone", d), "give each entry its own replies",
                            "%s counts twice for the same replies", d->zone);
     }
 }

@@ -19,7 +19,7 @@ static void check_clear(const struct conf_check *k)
     const char *setting = on_network(k->c);
     if (setting == NULL || (!pr_config_admin_has_tokens(k->c) && k->c->cluster.token == NULL))
         return;
-    warn_since(k, PR_RELEASE_0_3, place(k, origin(k, setting, NULL) != NULL ? setting : "admin.tokens", NULL),
+    warn_at(k, place(k, origin(k, setting, NULL) != NULL ? setting : "admin.tokens", NULL),
                "set admin.tls.certificate and admin.tls.key on every scheduler",
                "tokens of the admin API cross the network in clear");
 }

@@ -4,7 +4,6 @@
 #define PR_CONF_CHECK_H
 
 #include "common/conf/impl.h"
-#include "common/conf/upgrade.h"
 
 struct conf_check {
     const struct pr_config *c;
@@ -70,9 +69,6 @@ void pr_conf_tables_share(struct pr_config *c);
 
 #define error_at(k, mark, hint, ...) conf_error((k)->report, mark, hint, __VA_ARGS__)
 #define warn_at(k, mark, hint, ...) conf_warning((k)->report, mark, hint, __VA_ARGS__)
-/* For a warning about settings that are older than the warning. */
-#define warn_since(k, release, ...)                                                                                    \
-    (pr_conf_warned_since((k)->c, release, 1, (k)->report->errors), warn_at(k, __VA_ARGS__))
 
 /* NULL: the file does not set it. element: the entry of a list of maps, or NULL. */
 static inline const struct conf_origin *origin(const struct conf_check *k, const char *path, const void *element)

@@ -114,34 +114,12 @@ static void check_transport(const struct conf_check *k, const char *path, const 
     pr_arena_fini(&arena);
 }
 
-/* The converter of 0.3.0 put Postfix's alias_maps into rewrite.aliases. It always wrote these two settings too. */
-static bool is_converted(const struct conf_check *k)
-{
-    return k->c->written_for < PR_RELEASE_0_4 && is_written(k, "ingress.mail_name", NULL) &&
-           is_written(k, "ingress.milter_daemon_name", NULL);
-}
-
-/* NULL: the aliases apply only where Postfix would apply them. */
-static const char *alias_fault(const struct pr_config *c)
-{
-    if (!pr_config_is_local(c, pr_slice_str(c->hostname)) ||
-        (c->rewrite.origin != NULL && !pr_config_is_local(c, pr_slice_str(c->rewrite.origin))))
-        return "also apply to the host name and rewrite.origin, whose mail is not local";
-    for (size_t i = 0; i < c->n_routes; i++)
-        if (pr_route_kind(&c->routes[i])->as_user && pr_conf_is_filter(pr_slice_str(c->routes[i].domain)))
-            return "apply twice to mail that a pipe filter returns";
-    return c->routing.recipient_tables.n > 0 ? "also apply to recipients that a routing table takes elsewhere" : NULL;
-}
-
 static void check_aliases(const struct conf_check *k)
 {
-    static const char hint[] = "move the tables to local.aliases, which apply on delivery, as in Postfix";
-    if (k->c->rewrite.maps[MAIL_MAP_ALIASES].n == 0)
-        return;
-    if (k->c->local.aliases.n > 0)
-        error_at(k, place(k, "rewrite.aliases", NULL), hint, "rewrite.aliases and local.aliases exclude each other");
-    else if (is_converted(k) && alias_fault(k->c) != NULL)
-        warn_since(k, PR_RELEASE_0_4, place(k, "rewrite.aliases", NULL), hint, "the aliases %s", alias_fault(k->c));
+    if (k->c->rewrite.maps[MAIL_MAP_ALIASES].n > 0 && k->c->local.aliases.n > 0)
+        error_at(k, place(k, "rewrite.aliases", NULL),
+                 "move the tables to local.aliases, which apply on delivery, as in Postfix",
+                 "rewrite.aliases and local.aliases exclude each other");
 }
 
 void pr_conf_local_check(const struct conf_check *k)

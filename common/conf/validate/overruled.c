@@ -185,7 +185,7 @@ static void check_transport(const struct conf_check *k, const struct pr_conf_rou
 static void check_provider_route(const struct conf_check *k, const struct pr_conf_route *r)
 {
     if (r->domain != NULL && strchr(r->domain, '.') == NULL && pr_config_provider_named(k->c, pr_slice_str(r->domain)) != NULL)
-        warn_since(k, PR_RELEASE_0_6, place(k, "routes[].domain", r),
+        warn_at(k, place(k, "routes[].domain", r),
                    "add a route for each of its domains; delivery.when_blocked takes all mail that a provider blocks",
                    "this route has no effect on the provider %s: routes are for recipient domains", r->domain);
 }

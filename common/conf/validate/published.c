@@ -37,7 +37,7 @@ static void check_network(const struct conf_check *k, const struct pr_cidr *c, s
                 "one of them, and may send to any domain",
                 hidden ? "open relay: " : "", pr_buf_cstr(&text), shared);
     else if (hidden)
-        warn_since(k, PR_RELEASE_0_6, at, published_hint,
+        warn_at(k, at, published_hint,
                    "open relay if %s contains any pod or node: with ingress.exposure cluster, all clients have their "
                    "addresses",
                    pr_buf_cstr(&text));

@@ -2,7 +2,6 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/upgrade.h"
 #include "common/net/tls.h"
 #include "common/sys/file.h"
 #include "deploy/cli/check/check_files.h"
@@ -39,7 +38,6 @@ static void check_expiry(const struct place *at, const char *file, int64_t not_a
         return;
     cli_finding_at(at->config, at->setting, at->element, PR_CONF_WARNING, at->errors,
                    "%s: the certificate has expired, so peers that verify it refuse the connection", file);
-    pr_conf_warned_since(at->config, PR_RELEASE_0_3, 1, at->errors);
 }
 
 /* As the daemons do it. */

@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/upgrade.h"
 #include "common/net/client/libcurl.h"
 #include "common/net/client/librdkafka.h"
 #include "deploy/cli/check/check_files.h"
@@ -61,7 +60,6 @@ static enum pr_conf_severity check_kafka(const struct pr_config *c, const struct
         cli_finding_at(c, "events.consumers[].name", k, PR_CONF_WARNING, e,
                        "consumer %s: Kafka 4 refuses SCRAM logins of this machine's librdkafka as invalid credentials. "
                        "Install version 2.6.1 or later, which Debian 13 has, or use another mechanism", k->name);
-        pr_conf_warned_since(c, PR_RELEASE_0_6, 1, e);
     }
     if (conf != NULL)
         lib.rd_kafka_conf_destroy(conf);

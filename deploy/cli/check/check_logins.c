@@ -8,7 +8,6 @@
 #include "common/base/arena.h"
 #include "common/base/map.h"
 #include "common/base/text.h"
-#include "common/conf/upgrade.h"
 #include "common/mail/address.h"
 #include "common/sys/file.h"
 #include "deploy/cli/check/check_files.h"
@@ -219,7 +218,6 @@ static void check_oidc_keys(const struct pr_config *c, struct pr_conf_errors *e)
         pr_jwks_parse(pr_buf_slice(&text), &keys, &why) != 0) {
         cli_finding_at(c, "admin.oidc.keys_file", NULL, PR_CONF_WARNING, e, "%s: %s, so every OIDC token is refused",
                        file, why);
-        pr_conf_warned_since(c, PR_RELEASE_0_5, 1, e);
     }
     pr_jwks_free(keys);
     pr_buf_fini(&text);

@@ -11,7 +11,6 @@
 #include "common/base/alloc.h"
 #include "common/conf/delivery/pool_relay.h"
 #include "common/conf/tools/changed.h"
-#include "common/conf/upgrade.h"
 #include "common/net/bus/keys.h"
 #include "common/sys/file.h"
 #include "deploy/cli/check/check_files.h"
@@ -135,11 +134,9 @@ static void check_addresses(const struct check *k)
         bool elsewhere = s->gateway || s->proxy.address.host != NULL || s->n_deliverers > 0 || c->cluster.n_nodes > 1 ||
                          c->cluster.joined != 0;
         const char *ipv4 = s->bind_ipv4 != NULL ? s->bind_ipv4 : s->ipv4;
-        if (s->gateway && ipv4 != NULL && s->n_deliverers == 0 && ++translated == 2) {
+        if (s->gateway && ipv4 != NULL && s->n_deliverers == 0 && ++translated == 2)
             say(k, "sources[].gateway", s, PR_CONF_WARNING,
                 "sources with gateway: true all leave from the same address: give each bind_ipv4 instead, or its deliverers");
-            pr_conf_warned_since(c, PR_RELEASE_0_6, 1, k->errors);
-        }
         if (!elsewhere && pr_source_has_address(s) && (ipv4 == NULL || !has_address(ipv4)) && (s->ipv6 == NULL || !has_address(s->ipv6)))
             say(k, "sources[].name", s, PR_CONF_WARNING, "this machine does not have the address %s, so mail from there waits, or leaves from others of its pool",
                 ipv4 != NULL ? ipv4 : s->ipv6);

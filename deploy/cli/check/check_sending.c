@@ -1,22 +1,19 @@
 /* config check for mail that goes straight to mail exchangers in a way that harms the sender's reputation. */
 #include "common/conf/delivery/site.h"
-#include "common/conf/upgrade.h"
 #include "deploy/cli/check/check_files.h"
 
 void cli_check_sending(const struct pr_config *c, struct pr_conf_errors *e)
 {
     if (!pr_config_has_senders(c) || pr_config_route(c, PR_SLICE_LIT("elsewhere.invalid"))->kind != PR_ROUTE_MX)
         return;
-    size_t before = e->n_warnings;
     if (!pr_config_has_sites(c))
         cli_finding_at(
             c, "limits", NULL, PR_CONF_WARNING, e,
             "mail goes straight to mail exchangers, and limits count for each domain, so a campaign can open "
-            "hundreds of connections to one provider: add provider_file: shipped");
+            "hundreds of connections to one provider: remove provider_file: none");
     if (c->dkim.n_keys == 0)
         cli_finding_at(
             c, "dkim", NULL, PR_CONF_WARNING, e,
             "mail goes straight to mail exchangers, and dkim.keys is empty. Large providers refuse bulk mail "
             "without a signature: postrider dkim new makes a key");
-    pr_conf_warned_since(c, PR_RELEASE_0_3, e->n_warnings - before, e);
 }

@@ -11,7 +11,6 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/files.h"
-#include "common/conf/upgrade.h"
 #include "deploy/cli/base/daemons.h"
 #include "deploy/cli/base/file.h"
 #include "deploy/cli/check/check_files.h"
@@ -130,10 +129,6 @@ int cli_inspect(const struct cli *c, const struct cli_inspection *what)
         i.rc = pr_config_load(what->file, &i.config, &i.errors);
     if (what->text.ptr == NULL && what->file != NULL && i.rc == PR_OK && cli_read_file(what->file, TEXT_MAX, &text, NULL) == 0)
         i.text = pr_buf_slice(&text);
-    if (what->ret_notes != NULL && i.rc == PR_OK)
-        *what->ret_notes = pr_conf_upgrade_notes(i.config);
-    if (what->ret_defaults != NULL && i.rc == PR_OK)
-        *what->ret_defaults = pr_conf_later_defaults(i.config);
     int code = cli_as_daemons(c, i.config, inspect_look, &i);
     pr_conf_errors_free(i.errors);
     pr_config_unref(i.config);

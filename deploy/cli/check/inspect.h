@@ -21,8 +21,6 @@ struct cli_inspection {
     bool offline;         /* open no socket */
     int (*tell)(const struct pr_conf_errors *e, const char *user, void *data); /* once; its exit code is the result */
     void *data;
-    struct pr_conf_errors **ret_notes; /* or NULL. Gets pr_conf_upgrade_notes before `tell`, if the file loads */
-    struct pr_conf_default **ret_defaults; /* likewise, pr_conf_later_defaults */
 };
 int cli_inspect(const struct cli *c, const struct cli_inspection *what);
 /* Prints the errors that the daemons' user would meet, if that is another user than we are. */

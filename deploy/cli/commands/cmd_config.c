@@ -6,7 +6,6 @@
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/conf/parse/lost.h"
-#include "common/conf/schema/defaults.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/check/inspect.h"
 #include "deploy/cli/client/api.h"
@@ -20,29 +19,10 @@ static const char *file_of(const struct cli *c, struct pr_buf *scratch)
 struct telling {
     const struct cli *c;
     const char *file;
-    struct pr_conf_errors *notes; /* NULL: the file cannot be loaded */
-    struct pr_conf_default *defaults; /* likewise */
 };
 
-static const char *default_before(const struct pr_conf_default *d)
+static void messages_json(const struct pr_conf_errors *e, bool lines, struct pr_buf *out)
 {
-    const char *value = pr_conf_default_in(d->since - 1, pr_conf_schema_find(&pr_conf_schema, d->path));
-    return value != NULL ? value : "unset";
-}
-
-static void defaults_text(const struct pr_conf_default *all, struct pr_buf *out)
-{
-    for (const struct pr_conf_default *d = all; d != NULL && d->path != NULL; d++) {
-        if (d == all || d[-1].since != d->since)
-            pr_buf_printf(out, "written_for: %.*s would change these defaults; to keep one, set it first:\n",
-                          PR_SLICE_ARG(pr_conf_release_name(d->since)));
-        pr_buf_printf(out, "  %s: %s -> %s\n      %s\n", d->path, default_before(d), d->value, d->consequence);
-    }
-}
-
-static void messages_json(const struct pr_conf_errors *e, const struct telling *t, bool lines, struct pr_buf *out)
-{
-    const struct pr_conf_errors *notes = t->notes;
     if (!lines)
         pr_json_spaced(out, J_OPEN_OBJECT(NULL), J_UINT("errors", e->n_errors), J_UINT("warnings", e->n_warnings), J_OPEN_ARRAY("messages"));
     for (size_t i = 0; i < e->n; i++) {
@@ -50,21 +30,8 @@ static void messages_json(const struct pr_conf_errors *e, const struct telling *
         pr_conf_message_json(&e->items[i], out);
         pr_json(out, J_IF(lines, J_END_LINE));
     }
-    if (lines)
-        return;
-    pr_json_spaced(out, J_CLOSE_ARRAY, J_OPEN_ARRAY("notes"));
-    for (size_t i = 0; notes != NULL && i < notes->n; i++) {
-        pr_json(out, J_BREAK);
-        pr_conf_message_json(&notes->items[i], out);
-    }
-    if (t->defaults != NULL && t->defaults->path != NULL)
-        pr_json_spaced(out, J_CLOSE_ARRAY, J_OPEN_ARRAY("defaults"));
-    for (const struct pr_conf_default *d = t->defaults; d != NULL && d->path != NULL; d++)
-        pr_json(out, J_BREAK,
-                J_OBJECT(NULL, J_STR("path", d->path), J_SLICE("written_for", pr_conf_release_name(d->since)),
-                         J_STR("old", default_before(d)), J_STR("new", d->value),
-                         J_STR("consequence", d->consequence)));
-    pr_json(out, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
+    if (!lines)
+        pr_json(out, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
 }
 
 static int tell(const struct pr_conf_errors *e, const char *user, void *data)
@@ -72,15 +39,10 @@ static int tell(const struct pr_conf_errors *e, const char *user, void *data)
     const struct telling *t = data;
     const struct cli *c = t->c;
     struct pr_buf out = {0};
-    bool bad = e->n_errors > 0 || (cli_has(c, CLI_STRICT) && e->n_warnings > e->n_newer);
+    bool bad = e->n_errors > 0 || (cli_has(c, CLI_STRICT) && e->n_warnings > 0);
     if (c->output == CLI_JSON || c->output == CLI_JSONL) {
-        messages_json(e, t, c->output == CLI_JSONL, &out);
+        messages_json(e, c->output == CLI_JSONL, &out);
     } else {
-        if (t->notes != NULL && t->notes->n > 0) {
-            pr_conf_errors_render(t->notes, &out);
-            pr_buf_str(&out, "To end these notes, review them, upgrade all machines, and add written_for: " PR_RELEASE_LATEST "\n");
-        }
-        defaults_text(t->defaults, &out);
         pr_conf_errors_render(e, &out);
         pr_buf_printf(&out, "%s: ", t->file == NULL ? "(defaults)" : t->file);
         if (e->n_errors + e->n_warnings == 0)
@@ -99,12 +61,9 @@ static int tell(const struct pr_conf_errors *e, const char *user, void *data)
 int cli_cmd_config_check(struct cli *c)
 {
     struct pr_buf path = {0};
-    struct telling t = {c, file_of(c, &path), NULL, NULL};
-    struct cli_inspection what = {.file = t.file, .in_use = c->n_args == 0, .offline = cli_has(c, CLI_OFFLINE), .tell = tell, .data = &t,
-                                  .ret_notes = &t.notes, .ret_defaults = &t.defaults};
+    struct telling t = {c, file_of(c, &path)};
+    struct cli_inspection what = {.file = t.file, .in_use = c->n_args == 0, .offline = cli_has(c, CLI_OFFLINE), .tell = tell, .data = &t};
     int code = cli_inspect(c, &what);
-    pr_conf_errors_free(t.notes);
-    pr_free(t.defaults);
     pr_buf_fini(&path);
     return code;
 }

@@ -8,7 +8,6 @@
 #include "common/base/alloc.h"
 #include "common/conf/files.h"
 #include "common/conf/delivery/site.h"
-#include "common/conf/schema/defaults.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/file.h"
 #include "deploy/cli/check/check_files.h"
@@ -57,17 +56,6 @@ static json_t *text_or_null(const char *s)
     return s == NULL ? json_null() : json_string(s);
 }
 
-static void add_consequences(json_t *changes)
-{
-    size_t i;
-    json_t *x;
-    json_array_foreach(changes, i, x) {
-        const char *text = pr_conf_consequence(cli_api_str(x, "path"), cli_api_str(x, "new"));
-        if (text != NULL)
-            (void)json_object_set_new(x, "consequence", json_string(text));
-    }
-}
-
 static json_t *changes_json(const struct pr_conf_diff *d)
 {
     json_t *list = json_array();
@@ -76,7 +64,6 @@ static json_t *changes_json(const struct pr_conf_diff *d)
                                                     text_or_null(d->items[i].old_value), "new",
                                                     text_or_null(d->items[i].new_value), "effect",
                                                     d->items[i].reload == PR_CONF_RESTART ? "restart" : "reload"));
-    add_consequences(list);
     return list;
 }
 
@@ -108,11 +95,6 @@ static void print_changes(const struct cli *c, const json_t *list, struct pr_buf
         cli_dump_rows(c, list, "path", out);
     else if (json_array_size(list) > 0)
         cli_columns_print(c, columns, list, out);
-    for (size_t i = 0; c->output == CLI_TABLE && i < json_array_size(list); i++) {
-        const json_t *x = json_array_get(list, i);
-        if (json_object_get(x, "consequence") != NULL)
-            pr_buf_printf(out, "%s: %s\n", cli_api_str(x, "path"), cli_api_str(x, "consequence"));
-    }
 }
 
 /* ---- diff ---- */
@@ -436,7 +418,6 @@ static int apply_to(const struct api *a, const char *role, const struct pr_hostp
         cli_note("the %s has not been notified: send it SIGHUP", role);
         return code;
     }
-    add_consequences(json_object_get(answer, "changes"));
     json_array_foreach(json_object_get(answer, "changes"), i, x) {
         if (!json_equal(json_object_get(known, cli_api_str(x, "path")), x))
             (void)json_array_append(changes, x);

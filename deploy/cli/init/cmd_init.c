@@ -65,7 +65,6 @@ static void own_settings(const struct init *i, struct pr_buf *out)
     pr_buf_printf(out,
                   "# Made by postrider init. `postrider config explain NAME` describes a setting, and\n"
                   "# `postrider config reference` all of them.\n"
-                  "written_for: " PR_RELEASE_LATEST " # turns on provider limits, suppression, events and statistics\n"
                   "hostname: %s\n",
                   a->hostname);
     if (i->data_dir != NULL) {

@@ -48,7 +48,6 @@ void cli_migration_init(struct migration *m, const struct cli *c, const char *pr
                             .items = json_array(),
                             .steps = json_array(),
                             .files = json_object()};
-    cli_migration_set(m->config, "written_for", json_string(PR_RELEASE_LATEST), NULL);
     cli_migration_set(m->config, "provider_file", json_string("none"), "only the converted limits apply");
     cli_migration_set(m->config, "connections", json_string("fixed"), NULL);
     cli_migration_set(m->config, "suppression.enabled", json_false(), "addresses that have bounced still get mail");

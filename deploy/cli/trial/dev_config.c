@@ -30,7 +30,6 @@ bool cli_dev_config_write(const struct dev_config *d, const char *path)
         return false;
     (void)fprintf(f,
                   "# Made by postrider dev: loopback only, all mail goes to the sink.\n"
-                  "written_for: " PR_RELEASE_LATEST "\n"
                   "hostname: dev.localhost\n"
                   "runtime_dir: %s/run\n",
                   d->dir);

@@ -128,7 +128,7 @@ static void configure(void)
     pr_assert(rc == 0 && s.dir != NULL);
     write_secret(&s, SAFE_START_KEY, pr_buf_slice(&key));
     write_secret(&s, SAFE_START_SECRET, PR_SLICE_LIT("only-for-the-fuzzer-and-long-enough\n"));
-    pr_buf_str(&text, "written_for: " PR_RELEASE_LATEST "\nhostname: mx." SENDER_DOMAIN "\n");
+    pr_buf_str(&text, "hostname: mx." SENDER_DOMAIN "\n");
     cli_safe_start_settings(&s, &text);
     rc = pr_config_parse(pr_buf_slice(&text), "postrider.yaml", &node.config, &errors);
     pr_assert(rc == 0);

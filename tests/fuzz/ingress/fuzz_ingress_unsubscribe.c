@@ -67,7 +67,7 @@ static void listen_at(const char *path)
     struct pr_buf text = {0};
     struct verp_rules rules;
     pr_buf_printf(&text,
-                  "written_for: " PR_RELEASE_LATEST "\nhostname: mx.src.example\nfeedback:\n"
+                  "hostname: mx.src.example\nfeedback:\n"
                   "  keys: [{secret: only-for-the-fuzzer-and-long-enough}]\n"
                   "  unsubscribe: {url: \"https://src.example/u\", address: \"unix:%s\"}\n",
                   path);

@@ -38,8 +38,6 @@ void cli_sample_settings(struct pr_buf *out)
         "\n# For the sample data.\n"
         "statistics:\n"
         "  sample_data: true\n"
-        "delivery:\n"
-        "  warmup_by_volume: false # no receiver has accepted the sample's earlier days\n"
         "sources:\n"
         "  - {name: ip-1, ipv4: 127.0.0.11}\n"
         "  - {name: ip-2, ipv4: 127.0.0.12}\n"
