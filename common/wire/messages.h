@@ -65,7 +65,7 @@ enum wire_type {
 extern const char *const pr_wire_type_names[WIRE_TYPE_NR + 1]; /* ends with NULL, like other lists of label values */
 
 enum { WIRE_SOURCES_MAX = 10000, WIRE_SOURCE_NAME_MAX = 40 };
-enum { WIRE_SOURCES_OLD_MAX = 1000 }; /* nodes below WIRE_LEVEL_CUSTOMERS drop a HELLO with more */
+enum { WIRE_SOURCES_OLD_MAX = 1000 }; /* a HELLO with more sends them on bulk, and only now and then */
 
 enum wire_role { WIRE_ROLE_INGRESS, WIRE_ROLE_DELIVERER, WIRE_ROLE_NR };
 
@@ -109,7 +109,7 @@ struct wire_layout {
     struct pr_bits sealed, retired; /* their heirs take what is heard of their mail; they have no replicas any more */
     struct wire_key_owners key_owners;
 };
-/* What the sender's replica of shard 0 has of tenants, domains, credentials and webhooks. From WIRE_LEVEL_CUSTOMERS on. */
+/* What the sender's replica of shard 0 has of tenants, domains, credentials and webhooks. */
 struct wire_customers_state {
     bool usable;       /* it has its state, and is not known to lack changes */
     bool led;          /* it hears the shard's leader */
@@ -121,7 +121,7 @@ struct wire_hello_ok {
     uint64_t boot_id;
     struct wire_shard_state *shards; /* exactly the homes, because lanes take their number as the divisor for names */
     size_t n_shards;
-    struct wire_shard_state *further; /* the other shards that the sender leads; none for lanes below WIRE_LEVEL_PLACEMENT */
+    struct wire_shard_state *further; /* the other shards that the sender leads */
     size_t n_further;
     struct pr_slice zone; /* of the sender; empty: none */
     struct wire_layout layout;
@@ -136,7 +136,7 @@ struct wire_hello_ok {
     uint64_t question; /* when it changes, the lane stops using older `customers`, and answers with a heartbeat */
     struct pr_slice roster; /* common/conf/roster.h, in answer to a heartbeat that names an older one; else empty */
     bool unknown;    /* this node does not know the lane that it answers (any more): the lane must send HELLO */
-    bool ping;       /* a lane of WIRE_LEVEL_OUTCOMES answers at once, with a heartbeat */
+    bool ping;       /* the lane answers at once, with a heartbeat */
 };
 
 struct wire_heartbeat {
@@ -191,7 +191,7 @@ struct wire_enqueue_item {
     bool admitted;                 /* with the first message of its batch */
     uint64_t owners_since;         /* by the key owners of this revision the shard may take it; 0: not stated */
     enum wire_key_life key_life;   /* of the token, or of those in `tokens` */
-    struct pr_slice tokens;        /* with only_asks: the question is about these. From WIRE_LEVEL_OUTCOMES on */
+    struct pr_slice tokens;        /* with only_asks: the question is about these */
 };
 struct wire_enqueue {
     uint32_t shard;
@@ -206,12 +206,10 @@ enum wire_ack_status {
     WIRE_ACK_FULL,       /* not stored: 452 4.3.1 */
     WIRE_ACK_UNKNOWN,    /* leadership was lost meanwhile: it may be stored; resend it with the same token, or answer 451 */
     WIRE_ACK_INVALID,    /* always refused: 554 */
-    WIRE_ACK_TAKEN,      /* not stored: the token stands for another request. Only for items with `request`, because older
-                          * ingresses do not know it */
-    WIRE_ACK_ELSEWHERE,  /* not stored here, by no earlier hand-over either: the shard is closed, or the key is another's. Only
-                          * for lanes of WIRE_LEVEL_PLACEMENT */
+    WIRE_ACK_TAKEN,      /* not stored: the token stands for another request. */
+    WIRE_ACK_ELSEWHERE,  /* not stored here, by no earlier hand-over either: the shard is closed, or the key is another's. */
     WIRE_ACK_NO_DICTIONARY, /* not stored this time: send it again with its dictionary */
-    /* Not stored, because of its tenant; the shard stays open to others. Only for lanes of WIRE_LEVEL_SERVICE. */
+    /* Not stored, because of its tenant; the shard stays open to others. */
     WIRE_ACK_OVER_SHARE,
     WIRE_ACK_QUEUE_LIMIT,
     WIRE_ACK_SLOW_DOWN, /* send it again in a moment */
@@ -268,7 +266,7 @@ struct wire_demand_item {
     uint32_t mailing; /* a hash of tenant, campaign and class of the mail that came last */
 };
 /* A remote host has asked for silence. Lanes report it to the shard whose gate keeps the destination (CREDIT), and repeat that until
- * the shard has stored it and tells it to all lanes (DEMAND). Older members ignore both. */
+ * the shard has stored it and tells it to all lanes (DEMAND). */
 struct wire_silence {
     enum mail_silence about;
     struct pr_slice name; /* of the source, domain or tenant; may be empty */
@@ -329,14 +327,13 @@ struct wire_job {
     struct pr_slice
         recipients; /* encoded by pr_wire_group_encode: this group; only pending recipients are to be sent */
     uint64_t size_bytes;
-    uint64_t body_id; /* 0 from older schedulers if the content is in `body` */
+    uint64_t body_id;
     uint32_t n_chunks;
     struct pr_slice body; /* payload part: whole content when <= WIRE_INLINE_BODY_MAX, or empty: BODY_GET */
     struct pr_slice site; /* common/mail/site.h: if the domain has other exchangers, the job must go back; empty: no matter */
     bool shared; /* there are several tenants, so none may take all connections */
     uint64_t line; /* the shard's jobs with this number must run one after the other; 0: none */
     bool alone; /* no other message may be on its connection at the same time */
-    /* These two only for lanes of WIRE_LEVEL_PACKING. */
     struct pr_slice packed_with;   /* for each chunk the id of its dictionary, or zeros; chunks beyond its end are not packed. So is `body` */
     struct pr_slice signed_before; /* signed_as of an earlier attempt */
 };
@@ -391,7 +388,7 @@ struct wire_result {
     uint64_t again_ms;      /* the host wants mail of this sender or tenant again after this time; 0: it has not said so */
 };
 /* A deliverer reports this diagnostic, without a code, if it crashed each time it worked on a message. The message then
- * goes into quarantine. Older schedulers treat the result as an ordinary deferral. */
+ * goes into quarantine. */
 #define WIRE_HARMFUL "the deliverer ended each time it worked on this message"
 
 struct wire_results {
@@ -405,7 +402,7 @@ struct wire_refs { /* RESULT_ACK, CANCEL */
     uint64_t term;
     struct wire_attempt_ref *items;
     size_t n;
-    bool unless_begun; /* CANCEL: a transaction that has begun goes on. Lanes before 0.5.0 abort it */
+    bool unless_begun; /* CANCEL: a transaction that has begun goes on */
 };
 
 enum wire_phase { WIRE_PHASE_QUEUED, WIRE_PHASE_STARTED, WIRE_PHASE_DOT, WIRE_PHASE_DONE, WIRE_PHASE_NR };
@@ -568,7 +565,7 @@ struct wire_join_ok {
     struct pr_slice record; /* pr_wire_cluster_encode; empty when FORMING, or not wanted */
     uint64_t revision;      /* of the answering node's record */
     struct pr_slice zone;   /* of the answering node */
-    uint32_t feature_level; /* of the answering node; 0: an older one */
+    uint32_t feature_level; /* of the answering node */
     struct wire_run run;    /* of the answering node */
     struct wire_run seen;   /* the furthest run of the asking node that it knows */
 };

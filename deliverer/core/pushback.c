@@ -220,7 +220,7 @@ static bool note_deferral(struct dlv_job *job, const struct dlv_reply *r, pr_mon
     if (!counts || !dlv_groups_deferred(&p->rates, &r->mail, volume, now))
         return repeated && job->urgent && paced;
     job->refusals.counted = p->deferring = true;
-    p->may_limit = r->may_limit && r->cause == REFUSAL_UNKNOWN;
+    p->may_limit = r->cause == REFUSAL_UNKNOWN;
     p->news.throttled += volume;
     p->news.deferred += !volume;
     bool at_new_host = p->may_limit && in_a_row && !paced && p->decided < NEW_HOST_MESSAGES;
@@ -313,7 +313,7 @@ static bool note_refusal(struct dlv_job *job, const struct dlv_reply *r, pr_mono
         p->news.cut_after = use->carried + use->deferred;
     } else if (use->carried > 0) {
         p->clean = 0;
-    } else if (r->may_limit && r->before_rcpt && r->cause != REFUSAL_VOLUME) {
+    } else if (r->before_rcpt && r->cause != REFUSAL_VOLUME) {
         doubt(job->conn);
     }
     use->deferred++;

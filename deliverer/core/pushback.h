@@ -35,7 +35,6 @@ struct dlv_reply {
     bool retried;     /* the message has been deferred in an earlier attempt */
     bool before_rcpt; /* so the recipient is not the cause */
     bool uncounted;   /* no rate is learned from it */
-    bool may_limit;   /* the lane reacts to a deferral without a reason, and does not only report it */
 };
 /* A transaction of the job has ended. True: the job should go over another connection, which is no attempt. */
 bool dlv_lane_replied(struct dlv_lane *l, struct dlv_job *job, const struct dlv_reply *r, pr_mono now);

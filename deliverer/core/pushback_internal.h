@@ -19,7 +19,7 @@ struct dest_pushback {
     bool refusal_excused;             /* because another connection was not ready yet */
     bool deferring;                   /* the last result was a deferral that counts for the source */
     bool retry_passed;                /* the last message that passed had been deferred before */
-    bool may_limit;                   /* the last deferral that counted gave no reason (dlv_reply.may_limit) */
+    bool may_limit;                   /* the last deferral that counted gave no reason */
     pr_mono limits_until;             /* such mail has passed a moment later, so these deferrals are for volume */
     struct dlv_group_rates rates;
     uint64_t refused_way;

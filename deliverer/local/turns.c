@@ -37,13 +37,12 @@ static bool take_place(struct local_job *j, uint64_t first, unsigned n)
     return false;
 }
 
-/* Where each user is a destination, nothing else keeps them from taking the connections of all other mail. */
+/* Each user is a destination, so nothing else keeps them from taking the connections of all other mail. */
 static bool take_shared(struct local_job *j, uint64_t first, unsigned fifths)
 {
     const struct pr_config *c = j->host->config;
     unsigned all = PR_MIN(c->delivery.connections_max, SHARED_MAX * 5U / 2);
-    return !c->local.destination_per_user || !pr_slice_eq_str(j->order.hop, PR_LOCAL_HOP) ||
-           take_place(j, first, PR_MAX(all * fifths / 5, fifths));
+    return !pr_slice_eq_str(j->order.hop, PR_LOCAL_HOP) || take_place(j, first, PR_MAX(all * fifths / 5, fifths));
 }
 
 bool dlv_local_take_turn(struct local_job *j, const char *recipient)

@@ -102,7 +102,6 @@ static void on_limit(void *data, struct pr_slice destination, struct pr_slice po
         .all_rate_count = l.rate.count,
         .rate_per_ms = l.rate.per_ms,
         .fixed = !l.learning,
-        .count_refusals = g->set->config->count_refusals,
         .provider = pr_slice_str(provider == NULL ? NULL : provider->name),
     };
     if (l.connection_rate.count != 0)

@@ -11,7 +11,7 @@ bool sched_flush_includes(const struct sched *s, const struct flow *f, const str
     /* It may have been aborted since the start, and is due in a moment anyway. */
     if (row->key.due_ms > PR_MAX(f->flush->start_ms + SCHED_ABORTED_MS, s->now.wall.ms) && row->key.due_ms <= s->now.wall.ms + SCHED_ABORTED_MS)
         return false;
-    return filed < f->flush->start_ms && (!f->flush->only_unreached || s->act->unreached(s->data, row));
+    return filed < f->flush->start_ms && (!f->flush->only_unreached || sched_row_is_unreached(s, row));
 }
 
 void sched_flush_end(struct flow *f)

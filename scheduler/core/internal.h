@@ -228,7 +228,7 @@ struct lane {
     uint32_t connection; /* 0: none */
     uint32_t jobs_max;
     uint32_t active;
-    bool draining, takes_lines;
+    bool draining;
     bool late, slow;     /* see sched_lane_delayed */
     bool inventoried;    /* its inventory has arrived on this connection */
     struct pr_list jobs; /* proposed, issuing, in flight, committing */

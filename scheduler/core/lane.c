@@ -188,19 +188,12 @@ void sched_lane_up(struct sched *s, struct pr_now now, uint32_t lane, uint64_t h
     l->connection = lane;
     l->boot_id = boot_id;
     l->jobs_max = jobs_max;
-    l->draining = l->takes_lines = false;
+    l->draining = false;
     l->inventoried = false;
     (void)pr_map_put(&s->lanes_by_id, lane, l);
     sched_demand_lane_up(s, l);
     sched_demand_again(s);
     sched_step_end(s);
-}
-
-void sched_lane_takes_lines(struct sched *s, uint32_t lane)
-{
-    struct lane *l = pr_map_get(&s->lanes_by_id, lane);
-    if (l != NULL)
-        l->takes_lines = true;
 }
 
 void sched_lane_down(struct sched *s, struct pr_now now, uint32_t lane)

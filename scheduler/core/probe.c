@@ -44,11 +44,21 @@ static struct flow *first_flow(const struct dest_probe *p)
     return pr_list_empty(flows) ? NULL : pr_list_entry(flows->next, struct flow, of_probe);
 }
 
+static bool is_routed(const struct sched *s, const struct flow *f)
+{
+    return s->act->routed != NULL && s->act->routed(s->data, f->id);
+}
+
+bool sched_row_is_unreached(const struct sched *s, const struct sched_row *row)
+{
+    return s->act->unreached != NULL && s->act->unreached(s->data, row);
+}
+
 static uint64_t interval_ms(const struct sched *s, const struct dest_probe *p)
 {
     if (!has_urgent(p))
         return INTERVAL_MS;
-    return s->act->routed(s->data, first_flow(p)->id) ? URGENT_ROUTED_INTERVAL_MS : URGENT_INTERVAL_MS;
+    return is_routed(s, first_flow(p)) ? URGENT_ROUTED_INTERVAL_MS : URGENT_INTERVAL_MS;
 }
 
 static void list_last(struct flow *f)
@@ -71,14 +81,14 @@ static void arm(struct sched *s, struct dest_probe *p, uint64_t in_ms)
     if (f == NULL)
         return;
     p->rank = has_urgent(p) ? PROBE_URGENT : PROBE_OTHER;
-    if (p->is_up || s->act->routed(s->data, f->id))
+    if (p->is_up || is_routed(s, f))
         p->rank = PROBE_ROUTED_OR_UP;
     pr_timerq_set(&s->probes.due[p->rank], &p->timer, s->now.mono.ms + in_ms);
 }
 
 void sched_probe_flow_attached(struct sched *s, struct flow *f)
 {
-    if (!pr_list_linked(&f->of_probe) && !(f->cold && s->cfg.probes))
+    if (!pr_list_linked(&f->of_probe) && !f->cold)
         return;
     uint64_t in_ms = f->unreached ? SOON_MS : URGENT_INTERVAL_MS;
     list_last(f);
@@ -121,7 +131,7 @@ static const struct sched_row *find_unreached(struct sched *s, const struct flow
     s->act->scan(s->data, &scan, s->scan_rows, &end);
     for (size_t i = 0; i < end.n; i++) {
         *budget -= ROW_COST;
-        if (s->act->unreached(s->data, &s->scan_rows[i]))
+        if (sched_row_is_unreached(s, &s->scan_rows[i]))
             return &s->scan_rows[i];
     }
     return NULL;
@@ -163,7 +173,7 @@ static uint64_t step(struct sched *s, struct dest_probe *p, struct flow *f, int 
 
 void sched_probes_tick(struct sched *s)
 {
-    if (!s->cfg.probes || s->now.mono.ms < s->probes.next_tick.ms)
+    if (s->now.mono.ms < s->probes.next_tick.ms)
         return;
     s->probes.next_tick = pr_mono_add(s->now.mono, SCHED_TICK_MS);
     for (int i = 0; i < PROBE_RANKS; i++) {

@@ -24,6 +24,7 @@ struct dest;
 struct flow;
 struct job;
 
+bool sched_row_is_unreached(const struct sched *s, const struct sched_row *row);
 void sched_probes_start(struct sched *s);
 void sched_probes_tick(struct sched *s);
 void sched_probe_dest_fini(struct sched *s, struct dest *d);

@@ -49,10 +49,7 @@ struct line *sched_line_with_room(const struct sched *s, const struct purse *p, 
     return NULL;
 }
 
-bool sched_lines_are_useful(const struct sched *s, const struct job *j)
-{
-    return s->quotas->commit_ms >= SLOW_COMMIT_MS && j->lane->takes_lines;
-}
+bool sched_lines_are_useful(const struct sched *s) { return s->quotas->commit_ms >= SLOW_COMMIT_MS; }
 
 struct line *sched_line_new(struct sched *s, struct purse *p, struct wallet *w, const struct job *j)
 {

@@ -393,7 +393,7 @@ static struct purse *purse_for_line(const struct wallet *w)
 /* Returns a reference: to a copy with a new line, if the job may begin one. */
 static struct wallet *wallet_with_ticket(struct sched *s, struct wallet *w, const struct job *j)
 {
-    struct purse *p = sched_lines_are_useful(s, j) ? purse_for_line(w) : NULL;
+    struct purse *p = sched_lines_are_useful(s) ? purse_for_line(w) : NULL;
     if (p == NULL) {
         w->refs++;
         return w;

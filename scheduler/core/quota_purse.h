@@ -73,7 +73,7 @@ void sched_purse_free(struct sched *s, struct purse *p);
 
 /* quota_line.c */
 struct line *sched_line_with_room(const struct sched *s, const struct purse *p, struct dest *d, bool with_credit);
-bool sched_lines_are_useful(const struct sched *s, const struct job *j);
+bool sched_lines_are_useful(const struct sched *s);
 /* For a job that takes a ticket of this purse. The line belongs to the wallet. */
 struct line *sched_line_new(struct sched *s, struct purse *p, struct wallet *w, const struct job *j);
 void sched_line_free(struct line *l); /* NULL is a no-op */

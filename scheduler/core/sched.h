@@ -132,7 +132,7 @@ struct sched_actions {
     size_t (*retry)(void *data, struct pr_slice destination, const uint64_t **ret_intervals_ms);
     /* True: no job may leave for it, whatever credit there is. Called once, and by sched_suspensions_changed. NULL: false. */
     bool (*suspended)(void *data, const struct sched_dest_ref *dest);
-    /* With sched_config.probes: the row's last attempt reached no host; a route names the flow's next hop. */
+    /* The row's last attempt reached no host; a route names the flow's next hop. NULL: false. */
     bool (*unreached)(void *data, const struct sched_row *row);
     bool (*routed)(void *data, uint32_t flow);
 };
@@ -212,8 +212,6 @@ void sched_propose_abort(struct sched *s, struct pr_now now, const struct sched_
 /* A thread of a deliverer has connected (HELLO). lane: id of this connection, not 0, never used before in this term. An
  * older connection of the same holder counts as down. Its INVENTORY must follow, after the results of its crash journal. */
 void sched_lane_up(struct sched *s, struct pr_now now, uint32_t lane, uint64_t holder, uint64_t boot_id, uint32_t jobs_max);
-/* That connection obeys sched_issue.line. */
-void sched_lane_takes_lines(struct sched *s, uint32_t lane);
 /* The connection is lost or silent. Its jobs are held until the holder's inventory, but at most for hold_time. */
 void sched_lane_down(struct sched *s, struct pr_now now, uint32_t lane);
 /* A total since sched_lane_up. The latest value counts, and may be lower than the one before. */

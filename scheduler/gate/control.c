@@ -35,17 +35,16 @@ static bool rate_leaves_window_idle(const struct control *c, const struct contro
 void sched_control_step(struct control *c, const struct control_report *r, pr_mono now)
 {
     uint32_t had = PR_MIN(c->window.size, PR_MAX(r->lent, r->accepted + r->pushback.refused));
-    c->window.count_refusals = r->count_refusals;
     count_cuts(&c->cut, &r->pushback, now);
     pr_throttle_step(&c->rate, r->ok, &r->pushback, r->waits, (int64_t)now.ms);
-    c->rate.credible = c->rate.credible || (r->count_refusals && r->inherited);
-    if (r->count_refusals && c->rate.state == THROTTLE_PAUSED && (int64_t)now.ms - c->rate.since >= BLOCK_MS)
+    c->rate.credible = c->rate.credible || r->inherited;
+    if (c->rate.state == THROTTLE_PAUSED && (int64_t)now.ms - c->rate.since >= BLOCK_MS)
         sched_window_paused(&c->window, now);
     if (r->pushback.refused > 0) {
         sched_window_refused(&c->window, had - PR_MIN(had, r->pushback.refused), now);
         return;
     }
     bool may_rise = sched_delay_step(&c->delay, &c->window, r, now) && r->pushback.throttled == 0 &&
-                    !(r->count_refusals && rate_leaves_window_idle(c, r, now));
+                    !rate_leaves_window_idle(c, r, now);
     sched_window_step(&c->window, r, may_rise, now);
 }

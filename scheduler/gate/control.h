@@ -14,12 +14,11 @@ struct control_report {
     struct mail_pushback pushback;
     /* Connections, of all lanes: */
     uint32_t ceiling, lent, accepted;
-    bool has_backlog;    /* mail waits that the window has no room for */
-    bool waits;          /* sched_path_mail_waits */
-    bool worked;         /* the host has taken mail */
-    bool careful;        /* after a back-off or slow replies: one connection more for a message over each */
-    bool count_refusals; /* the setting: connections that may be idle, or may meet a tarpit, are added more slowly */
-    bool inherited;      /* the lane has delivered mail there under the previous gate */
+    bool has_backlog; /* mail waits that the window has no room for */
+    bool waits;       /* sched_path_mail_waits */
+    bool worked;      /* the host has taken mail */
+    bool careful;     /* after a back-off or slow replies: one connection more for a message over each */
+    bool inherited;   /* the lane has delivered mail there under the previous gate */
     uint64_t since_ok_ms;
 };
 
@@ -44,7 +43,6 @@ enum window_state {
 
 struct control_window {
     enum window_state state : 8;
-    bool count_refusals; /* as in the last report */
     uint32_t size;
     const char *reason;   /* of the last change */
     uint32_t proven;      /* so many have worked together for a round */

@@ -35,7 +35,7 @@ static void on_slow(struct control_delay *d, struct control_window *w, const str
     }
 }
 
-static void on_quick(struct control_delay *d, struct control_window *w, bool count_refusals, pr_mono now)
+static void on_quick(struct control_delay *d, struct control_window *w, pr_mono now)
 {
     int32_t mean = d->sample.sum / d->sample.n;
     if (w->state == WINDOW_TESTING) {
@@ -47,7 +47,7 @@ static void on_quick(struct control_delay *d, struct control_window *w, bool cou
         d->weight += d->sample.n;
         d->usual += (mean - d->usual) * d->sample.n / d->weight;
     }
-    if (count_refusals && d->slow_at == 0) /* until a test has shown that the host is always so slow */
+    if (d->slow_at == 0) /* until a test has shown that the host is always so slow */
         d->usual = PR_MIN(d->usual, (int32_t)pr_mail_delay(ASSUMED_MS));
     d->quick_at = d->sample.size;
 }
@@ -79,7 +79,7 @@ bool sched_delay_step(struct control_delay *d, struct control_window *w, const s
         on_slow(d, w, r, now);
         *s = (struct delay_sample){0};
     } else if (full || (s->n > (int32_t)s->size && s->excess <= (exact ? -ENOUGH / 2 : 0))) {
-        on_quick(d, w, r->count_refusals, now);
+        on_quick(d, w, now);
         *s = (struct delay_sample){.size = w->size};
     } else if (hangs && w->state == WINDOW_TESTING) {
         give_up(d, w, r->ceiling, now);

@@ -99,7 +99,7 @@ static void suspect_block(struct control_window *w, pr_mono now)
     w->limit.until = until;
 }
 
-static bool expects_punishment(const struct control_window *w) { return w->count_refusals && w->punished_at != 0; }
+static bool expects_punishment(const struct control_window *w) { return w->punished_at != 0; }
 
 /* If the host refuses only at MAIL, a few connections can seem to have worked before it punished them. */
 static bool may_allow_only_one(const struct control_window *w)
@@ -192,7 +192,7 @@ static bool has_earned_more(const struct control_window *w, const struct control
     if (r->careful)
         return w->ok >= w->size;
     /* A host that was quick may have a tarpit, which each connection makes slower and only a reply shows. */
-    bool may_be_tarpit = r->count_refusals && r->worked && w->ok == 0 && w->size >= HUNG_FEW;
+    bool may_be_tarpit = r->worked && w->ok == 0 && w->size >= HUNG_FEW;
     uint64_t hung_ms = may_be_tarpit ? (uint64_t)w->size * HUNG_MS : HUNG_MS;
     return w->ok > w->size / 2 || pr_mono_since(now, w->changed) >= hung_ms ||
            (!r->worked && pr_mono_since(now, w->began) >= ROUND_MS);

@@ -170,7 +170,7 @@ static void lane_silence(struct gate *g, struct glane *l, bool silent)
 /* Without the evidence that the host takes this mail, deferrals after a deliverer's restart would look like greylisting. */
 static void await_successor(struct gate *g, struct path *p)
 {
-    if (p->n_entries == 1 && p->state == GATE_NORMAL && p->learned == NULL && p->limit.count_refusals && p->control.rate.credible)
+    if (p->n_entries == 1 && p->state == GATE_NORMAL && p->learned == NULL && p->control.rate.credible)
         pr_timerq_set(&g->timers, &p->timer, g->now.mono.ms + THROTTLE_PAUSE_MAX_MS);
 }
 
@@ -437,8 +437,7 @@ static void learn(struct gate *g, struct entry *e, uint32_t open)
     if (p->state != GATE_NORMAL || w->limit.level != 0 || size <= w->size)
         return;
     sched_window_move(w, w->state, size, "so many were open under the last leader", g->now.mono);
-    if (p->limit.count_refusals)
-        sched_delay_inherit(&p->control.delay);
+    sched_delay_inherit(&p->control.delay);
 }
 
 static void request_item(struct gate *g, struct glane *l, const struct gate_want *w)

@@ -70,7 +70,6 @@ struct gate_limit {
     uint64_t all_rate_count; /* in the same rate_per_ms */
     uint64_t open_every_us;  /* from one new connection to the next; 0: unlimited */
     bool fixed;              /* nothing is learned */
-    bool count_refusals;     /* the setting */
     /* Who runs the destination's mailboxes, if known; copied, at most GATE_PROVIDER_MAX octets. */
     struct pr_slice provider;
 };

@@ -37,7 +37,6 @@ static void take_step(struct site *s, pr_mono now)
 {
     struct site_ignored *x = &s->ignored;
     struct path *p = x->path;
-    bool can_spare = s->working > (p->limit.count_refusals ? 0 : 1);
     if (x->step == IGNORED_HAS_ROOM) {
         *x = (struct site_ignored){p, IGNORED_TRIES_AGAIN, pr_mono_add(now, TRY_MS)};
         for (struct pr_list *it = p->entries.next; it != &p->entries; it = it->next)
@@ -46,7 +45,7 @@ static void take_step(struct site *s, pr_mono now)
         sched_network_end_trial(s, false, now);
         p->lone_failures++;
         x->path = NULL;
-    } else if (is_ignored(p, now) && can_spare && s->network.window == NULL && another_is_at_its_limit(s, now)) {
+    } else if (is_ignored(p, now) && s->working > 0 && s->network.window == NULL && another_is_at_its_limit(s, now)) {
         *x = (struct site_ignored){p, IGNORED_HAS_ROOM, pr_mono_add(now, ROOM_MS)};
         sched_network_make_room(p, now);
     } else {

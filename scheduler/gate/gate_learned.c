@@ -154,7 +154,6 @@ static void step_group(struct gate *g, struct path *p, const struct gate_want *w
     if (l == NULL)
         return;
     pr_throttle_step(&l->rate, x->ok, &news, sched_path_mail_waits(p), (int64_t)g->now.mono.ms);
-    pr_throttle_expect_quota(&l->rate, p->limit.count_refusals);
     l->rate.credible = l->rate.credible || x->ok > 0;
     if (deferred)
         keep_evidence(l, w->last_error, g->now.wall.ms);

@@ -70,7 +70,7 @@ void sched_network_make_room(struct path *p, pr_mono now)
 {
     sched_network_set(p->site, p->site->working, now);
     struct learned_limit *m = &p->site->network.window->limit;
-    if (p->limit.count_refusals && must_take_turns(p))
+    if (must_take_turns(p))
         m->until.ms = PR_MAX(m->until.ms, now.ms + ROOM_MS);
 }
 
@@ -86,13 +86,13 @@ void sched_network_end_trial(struct site *s, bool passed, pr_mono now)
 static bool has_room_to_make(const struct path *p)
 {
     bool gets_replies = p->error_len > 0 && pr_is_digit(p->error[0]);
-    return p->site->working > 1 || (p->limit.count_refusals && gets_replies);
+    return p->site->working > 1 || gets_replies;
 }
 
 void sched_network_before_probe(struct path *p, pr_mono now)
 {
     struct site *s = p->site;
-    bool due = p->lone_failures == 1 || (p->limit.count_refusals && p->lone_failures == SECOND_TRIAL);
+    bool due = p->lone_failures == 1 || p->lone_failures == SECOND_TRIAL;
     p->in_trial = due && has_room_to_make(p) && sched_site_allows(s) > s->working && works(s, now);
     if (p->in_trial)
         sched_network_make_room(p, now);
@@ -170,12 +170,8 @@ void sched_network_report(struct path *p, uint32_t ok, bool refused, pr_mono now
         if (works(s, now) && (probed || (!at_own_limit && completes_evidence(n, p))))
             sched_network_set(s, probed ? w->size - 1 : s->working, now);
     } else if (w != NULL) {
-        const struct control_report r = {.ok = ok,
-                                         .ceiling = UINT32_MAX,
-                                         .accepted = s->working,
-                                         .has_backlog = true,
-                                         .worked = true,
-                                         .count_refusals = p->limit.count_refusals};
+        const struct control_report r = {
+            .ok = ok, .ceiling = UINT32_MAX, .accepted = s->working, .has_backlog = true, .worked = true};
         sched_window_step(w, &r, true, now);
         if (sched_network_limit(s) == 0 && w->size > PR_MIN(s->windows, (uint64_t)s->connections))
             sched_network_drop(n);

@@ -169,7 +169,7 @@ static struct control_report report_of(const struct path *p, const struct gate_w
                                .lent = sched_path_lent(p), .accepted = p->accepted, .waits = sched_path_mail_waits(p),
                                .worked = p->worked_at.ms != 0, .careful = p->asked || p->control.delay.is_limit,
                                .has_backlog = sched_path_wants(p) > p->control.window.size,
-                               .count_refusals = p->limit.count_refusals, .since_ok_ms = pr_mono_since(now, p->worked_at)};
+                               .since_ok_ms = pr_mono_since(now, p->worked_at)};
     r.pushback.refused = p->accepted == 0 ? 0 : bounded(r.pushback.refused);
     if (!w->accepted.known && w->ok > 0) /* an older deliverer reports a refusal as a failure */
         r.pushback.refused = w->site_failures > 0;
@@ -186,10 +186,8 @@ static void control(struct gate *g, struct path *p, const struct gate_want *w)
     }
     uint32_t per_connection = sched_control_per_connection(c);
     r.inherited = !r.worked && w->pushback.message_ms != 0 && g->now.mono.ms < g->learn_until.ms;
-    if (r.count_refusals)
-        sched_network_await_probe(p, g->now.mono);
+    sched_network_await_probe(p, g->now.mono);
     sched_control_step(c, &r, g->now.mono);
-    pr_throttle_expect_quota(&c->rate, p->limit.count_refusals);
     if (w->urgent)
         pr_throttle_hurry(&c->rate);
     bool shut_out = p->accepted == 0 || (p->accepted == 1 && p->streak > 1) || !sched_path_works(p, g->now.mono);

@@ -3,7 +3,6 @@
  * inventories. Last come the connected lanes. Entries committed afterwards reach the core as effects. */
 #include "scheduler/shard/shard_takeover.h"
 
-#include "common/wire/version.h"
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "scheduler/core/demand.h"
@@ -90,8 +89,6 @@ static void deliverer_up(struct shard *s, const struct lane_facts *l)
     sched_lane_up(s->sched, sched_shard_now(s), l->lane_id, sched_shard_holder(pr_slice(l->node, l->node_len), l->lane),
                   l->boot_id, l->max_jobs);
     sched_lane_delayed(s->sched, sched_shard_now(s), l->lane_id, l->late, l->slow);
-    if (l->level >= WIRE_LEVEL_LINES)
-        sched_lane_takes_lines(s->sched, l->lane_id);
     SHARD_EACH(lane_up, s, l);
 }
 

@@ -285,7 +285,7 @@ change "demand goes to every lane" scheduler/core/demand.c 'LANES_FIRST = 1' 'LA
 change "demand stays with lanes that take nothing" scheduler/core/demand.c 'at_least = 2 * before' 'at_least = before' unit_scheduler_test_demand
 change "the first lane waits for the others' slots" scheduler/gate/gate_alloc.c 'wanting <= 2' 'wanting <= 99' unit_scheduler_test_gate_alloc
 change "the flood limit counts by key" common/net/bus/flood.c 'pr_hash(process_of(routing_id), 0)' 'pr_hash(process_of(routing_id), 0) & 0' unit_net_test_flood
-change "an answer can cover only 64 shards" common/net/client/call.c 'pr_parse_u32(of, PR_BITS_MAX, &n)' 'pr_parse_u32(of, 64, &n)' unit_cli_test_http_parser
+change "an answer can cover only 64 shards" common/net/client/call.c 'pr_parse_u32(of, PR_BITS_MAX, &n)' 'pr_parse_u32(of, 64, &n)' unit_cli_test_http_call
 change "a join token is not used up" scheduler/member/access.c 'tokens].uses--;' 'tokens].uses -= 0;' unit_scheduler_test_access
 change "a removed scheduler is still admitted" scheduler/member/cluster_map.c '    sched_access_tidy(&next, arena);' '' unit_scheduler_test_access
 change "a replica that restarts during its move is dropped" scheduler/member/cluster_map.c 'return awaits && voters' 'return !awaits && voters' \
@@ -306,7 +306,6 @@ first=2 dictionary "a chunk is stored without its dictionary" '*status = FSM_NO_
 dictionary "a dictionary in use is removed" 'u->chunks > 0 || u->keep_ms' 'u->keep_ms' unit_queue_test_dictionaries
 dictionary "a message that has gone still counts" 'u.chunks--;' ''
 dictionary "an unused dictionary stays" 'u->reap_minute >= key_minute(pr_fsm_time(f))' 'u->reap_minute >= 2'
-first=5 change "an old deliverer gets packed mail" scheduler/shard/mail/shard_jobs.c 'unpacks = lane->level >= WIRE_LEVEL_PACKING' 'unpacks = lane->level > 0'
 change "tenants share dictionaries" ingress/core/scope.c 'pr_buf_len32(out, tenant);' ''
 first=6 change "a reverted node is not fenced" scheduler/member/witness.c 'w->count : w->start' 'w->count : UINT64_MAX'
 change "a node votes before any witness has answered" scheduler/member/witness.c 'answered > 0 && ' '' unit_scheduler_test_witness

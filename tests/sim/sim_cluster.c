@@ -34,7 +34,6 @@ static void plan(struct world *w)
     p->sites = p->moves = w->seed % 3 == 0;
     p->mailings = true;
     p->features = w->seed % 4 != 1;
-    p->old_deliverer = w->seed % 8 == 5;
     p->domains = 40;
     p->sinks = SINK_NR;
 }

@@ -338,7 +338,6 @@ static void lane_start(struct shard *s, const struct sched_inventory_item *items
 {
     struct pr_now now = now_of(s->world);
     sched_lane_up(s->sched, now, ++s->connection, s->holder, 1, 1000);
-    sched_lane_takes_lines(s->sched, s->connection);
     sched_inventory(s->sched, now, s->connection, items, n, true);
     for (unsigned d = 0; d < DESTS; d++) {
         sched_credit(s->sched, now, s->connection, pr_slice_str(dests[d]), source_of(FREE), 1000000);

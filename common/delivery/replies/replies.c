@@ -193,8 +193,6 @@ struct pr_replies *pr_replies_new(struct pr_config *c, pr_replies_fault_fn fn, v
         where = c->provider_file;
     if (r->file == NULL)
         r->file = read_shipped();
-    for (size_t i = 0; where == NULL && !c->adaptive_replies && i < r->file->n_replies; i++)
-        r->file->replies[i].adaptive = false;
     if (c->provider_file == NULL || strcmp(c->provider_file, "none") == 0)
         r->providers = where == NULL ? pr_config_ref(r->file) : read_shipped();
     add_rules(r, r->file, where, fn, data);

@@ -194,13 +194,6 @@ static void sample(struct mail_throttle *t, uint32_t ok, int64_t now)
 
 static struct throttle_sample longest(const struct mail_throttle *t) { return t->samples[THROTTLE_SAMPLES - 1]; }
 
-void pr_throttle_expect_quota(struct mail_throttle *t, bool expects)
-{
-    t->expects_quota = expects;
-    t->credible = t->credible || (expects && longest(t).taken >= LEAST_QUOTA);
-    t->failed_rises = expects ? t->failed_rises : 0;
-}
-
 static void forget_samples(struct mail_throttle *t)
 {
     memset(t->samples, 0, sizeof t->samples);
@@ -285,7 +278,7 @@ static void count_failed_rises(struct mail_throttle *t, uint32_t rate, uint32_t 
     if (before == 0 || rate >= LOW_PER_HOUR)
         uncounted_s = PR_MAX(uncounted_s, longest(t).taken > LOW_BURST ? HOUR_MS / 1000U : LOW_AFTER_S);
     t->uncounted_s = is_low_limit(t) ? 0 : (uint16_t)uncounted_s;
-    if (!is_low_limit(t) && (!telling || !t->expects_quota || uncounted_s > 0))
+    if (!is_low_limit(t) && (!telling || uncounted_s > 0))
         t->failed_rises = 0;
     else if (before > t->level)
         t->failed_rises =
@@ -500,6 +493,7 @@ void pr_throttle_step(struct mail_throttle *t, uint32_t ok, const struct mail_pu
     else if (fresh && (ok > 0 || probes_are_answered(t, p)))
         end_pause(t, now);
     stay_busy(t, ok, p, waits, now);
+    t->credible = t->credible || longest(t).taken >= LEAST_QUOTA;
 }
 
 static uint32_t first_trial_ms(const struct mail_throttle *t)

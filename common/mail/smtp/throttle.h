@@ -30,12 +30,11 @@ struct mail_throttle {
     bool credible : 1; /* deferrals without a reason count: the host has taken such mail, so it does not greylist all */
     bool relapsed : 1; /* the pause came soon after the last change, as with steady mail a little above a quota */
     bool urgent : 1;   /* transactional mail has waited during this pause */
-    bool for_volume : 1;    /* the last deferrals gave that reason */
-    bool expects_quota : 1; /* see pr_throttle_expect_quota */
-    bool hastened : 1;      /* exempt mail has raised the rate, */
-    bool misled : 1;        /* and then all mail was deferred */
-    uint8_t doublings;      /* of the rate, since the last change of state */
-    uint8_t failed_rises;   /* of a low rate, less the cuts that came soon and without a rise */
+    bool for_volume : 1;  /* the last deferrals gave that reason */
+    bool hastened : 1;    /* exempt mail has raised the rate, */
+    bool misled : 1;      /* and then all mail was deferred */
+    uint8_t doublings;    /* of the rate, since the last change of state */
+    uint8_t failed_rises; /* of a low rate, less the cuts that came soon and without a rise */
 
     /* For so many further cuts, a level below this one is not confirmed, and has short trials. */
     uint8_t doubted_cuts;
@@ -56,9 +55,6 @@ struct mail_throttle {
 void pr_throttle_step(struct mail_throttle *t, uint32_t ok, const struct mail_pushback *p, bool waits, int64_t now);
 /* Transactional mail waits. If there is a pause, the rest of it has more probes. */
 void pr_throttle_hurry(struct mail_throttle *t);
-/* Call this after a step. As a low quota needs, deferrals without a reason then count after a few messages, and a low
- * limit is probed seldom. */
-void pr_throttle_expect_quota(struct mail_throttle *t, bool expects);
 /* A rule stops the mail for so long. It resumes below the rate that it had. */
 void pr_throttle_back_off(struct mail_throttle *t, uint64_t for_ms, int64_t now);
 /* 0: unlimited. */

@@ -535,8 +535,8 @@ void dlv_conn_talk(struct conn *c)
     if (!pr_route_kind(c->hop)->agent)
         o.prepend = (struct dlv_prepend){own->prepend.return_path, own->prepend.original_to, own->prepend.delivered_to};
     o.requiretls = c->wish == DLV_WISH_REQUIRETLS && !c->lmtp;
-    if (c->attempt->probes || (c->has_target && c->set->config->queue.probe_unreachable &&
-                               dlv_dead_probe_briefly(dlv_conn_dead(c), &c->target.addr, c->target.port, pr_clock_now().mono)))
+    if (c->attempt->probes ||
+        (c->has_target && dlv_dead_probe_briefly(dlv_conn_dead(c), &c->target.addr, c->target.port, pr_clock_now().mono)))
         o.greeting_ms = PR_MIN(o.greeting_ms, (uint64_t)PROBE_GREETING_MS);
     o.auth = dlv_hop_login(&c->security, c->login, &c->exchange, &c->auth);
     o.mails_max = dlv_dest_mails_max(c->core.dest);

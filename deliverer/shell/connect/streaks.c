@@ -47,12 +47,8 @@ static enum dlv_streak add(const struct conn *c, const struct job *job, size_t r
     dlv_subject_unlock(c->w);
     if (tells)
         pr_problem(c->w->node->log, PR_PROBLEM_MAIL_REFUSED, problem_subject(c, job), PROBLEM_MS,
-                   "%.*s refuses message after message, and that mail %s. Last reply: %.*s",
-                   PR_SLICE_ARG(s.names.of[TRAIT_DESTINATION]),
-                   c->set->config->count_refusals || r->outcome != MAIL_OUTCOME_PERM
-                       ? "stays queued"
-                       : "bounces unless you set `count_refusals: true`",
-                   PR_SLICE_ARG(r->diagnostic));
+                   "%.*s refuses message after message, and that mail stays queued. Last reply: %.*s",
+                   PR_SLICE_ARG(s.names.of[TRAIT_DESTINATION]), PR_SLICE_ARG(r->diagnostic));
     return streak;
 }
 
@@ -63,18 +59,15 @@ bool dlv_streaks_has_rule(const struct dlv_worker *w, const struct dlv_mail *m)
     const struct pr_conf_reply *rule = m->wait_ms == 0 ? NULL : pr_replies_named(w->set->replies, m->rule, &file);
     return rule != NULL && rule->threshold > 1 && m->stage >= MAIL_STAGE_MAIL &&
            m->envelope->kind != MAIL_KIND_CALLOUT &&
-           (file == NULL || (c->count_refusals && (file == c->reply_file || file == c->provider_file)));
+           (file == NULL || file == c->reply_file || file == c->provider_file);
 }
 
 static void count_for_rule(const struct conn *c, struct job *job, size_t rcpt, const struct pr_conf_reply *rule)
 {
     struct dlv_subject s;
     (void)dlv_subject_lock(c->w, job, rcpt, &s);
-    bool has_passed = dlv_entries_sharing(s.record->of[ENTRY_DELIVERED], &s.traits, TRAIT_AUTHOR) > 0;
     dlv_subject_unlock(c->w);
     bool of_sender = rule->about == PR_ABOUT_SENDER;
-    if (of_sender && !has_passed && !c->set->config->count_refusals)
-        return;
     const struct dlv_streak_refusal x = {dlv_trait_hash(job->mail.rule) + (of_sender ? s.traits.of[TRAIT_AUTHOR] : 0),
                                          TRAITS_OF_ONE_MESSAGE, rule->threshold, .groups = TRAIT_BIT(TRAIT_AUTHOR)};
     /* After a restart, the retries of stray refusals look like a streak. */
@@ -90,14 +83,14 @@ static enum dlv_streak count_by_text(const struct conn *c, const struct job *job
     const struct mail_rcpt *before = &job->group.rcpts[rcpt];
     const struct pr_refusal refusal = {r->stage, r->code, job->remote, r->enhanced, r->diagnostic, before->address};
     enum peer peer = peer_of(c, job);
-    if (peer == PEER_OTHER && (r->code < 500 || !c->set->config->count_refusals))
+    if (peer == PEER_OTHER && r->code < 500)
         return STREAK_NONE;
     struct dlv_streak_refusal x = {.reply = pr_refusal_hash(&refusal, peer == PEER_SMARTHOST),
                                    .apart = r->stage == MAIL_STAGE_RCPT ? TRAIT_BIT(TRAIT_RECIPIENT) : 0,
                                    .needed = DLV_STREAK_MIN,
                                    .retries = peer == PEER_PROVIDER && before->code < 500,
                                    .lasts_ms = r->code < 500 ? DEFERRED_MS : 0,
-                                   .pauses = r->outcome == MAIL_OUTCOME_PERM && c->set->config->count_refusals};
+                                   .pauses = r->outcome == MAIL_OUTCOME_PERM};
     x.apart |= peer == PEER_SMARTHOST ? 0 : TRAITS_OF_ONE_MESSAGE; /* a smarthost may get only one person's mail */
     x.groups |= job->envelope.submitted ? TRAITS_OF_SENDER : 0;
     x.groups |= peer == PEER_PROVIDER ? 0 : TRAIT_BIT(TRAIT_HOST);
@@ -124,7 +117,7 @@ uint64_t dlv_streaks_count(const struct conn *c, struct job *job)
         (rule != NULL && (rule->then != PR_REPLY_RETRY || rule->about == PR_ABOUT_RECIPIENT)))
         return 0;
     enum dlv_streak streak = count_by_text(c, job, rcpt);
-    if (streak == STREAK_NONE || last->outcome != MAIL_OUTCOME_PERM || !c->set->config->count_refusals)
+    if (streak == STREAK_NONE || last->outcome != MAIL_OUTCOME_PERM)
         return 0;
     const struct pr_slice status = last->enhanced;
     for (struct dlv_result *r = last; r < end; r++) {

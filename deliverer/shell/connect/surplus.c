@@ -28,7 +28,6 @@ bool dlv_surplus_connection(struct conn *c, const struct dlv_verdict *v)
 static bool tell(struct conn *c, struct job *job, struct dlv_reply r)
 {
     r.retried = job->attempt > 1;
-    r.may_limit = c->set->config->count_refusals;
     r.uncounted = r.sign >= DLV_SIGN_DEFERRED && r.cause != REFUSAL_CONNECTIONS &&
                   (!dlv_conn_learns(c) || job->envelope.kind == MAIL_KIND_CALLOUT);
     pr_mono now = dlv_subject_lock(c->w, job, 0, &r.mail);
@@ -143,8 +142,7 @@ uint64_t dlv_surplus_retry_ms(const struct conn *c, const struct job *job)
 {
     const struct dlv_mail *m = &job->mail;
     const struct pr_now now = pr_clock_now();
-    if (!c->set->config->count_refusals || m->wait_ms > 0 || !is_deferred_for_volume(c, job, now.mono) ||
-        !dlv_conn_learns(c))
+    if (m->wait_ms > 0 || !is_deferred_for_volume(c, job, now.mono) || !dlv_conn_learns(c))
         return 0;
     uint64_t age_ms = now.wall.ms - PR_MIN(now.wall.ms, job->envelope.arrival.ms);
     uint64_t ms = dlv_dest_early_retry_ms(job->core.dest, job->attempt, age_ms, now.mono);

@@ -32,7 +32,7 @@ struct dlv_notes *dlv_notes_new(struct dlv_worker *w)
 {
     /* It waits longer than an election. The MTA-STS cache remembers answers itself. */
     const struct pr_notes_options o = {.rules = {.entries_max = 64, .wait_ms = 10000, .again_ms = 500},
-                                       .level = WIRE_LEVEL_ANYWHERE, .n_shards = count_shards, .leader = leader, .data = w};
+                                       .n_shards = count_shards, .leader = leader, .data = w};
     struct dlv_notes *n = pr_new(struct dlv_notes);
     n->w = w;
     n->client = pr_notes_new(&o);

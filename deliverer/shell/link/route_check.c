@@ -38,7 +38,7 @@ static void tell_operator(struct dlv_worker *w, struct pr_slice difference)
 bool dlv_route_check_returns(struct dlv_worker *w, struct dlv_job *core)
 {
     const struct pr_config *c = w->set->config;
-    if (core == NULL || !c->routing.follow_changes)
+    if (core == NULL)
         return false;
     struct job *job = job_of(core);
     struct pr_slice destination = dlv_dest_name(core->dest);

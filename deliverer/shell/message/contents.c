@@ -118,8 +118,7 @@ void dlv_contents_wait(struct dlv_worker *w, struct job *job)
         return;
     if (job->packing.packed.len > 0)
         dlv_unpacking_watch(w, job);
-    if (job->body_id != 0) /* older schedulers do not say where the content is */
-        pr_list_push_back(&w->contents->droppable, &job->in_line);
+    pr_list_push_back(&w->contents->droppable, &job->in_line);
 }
 
 bool dlv_contents_open(struct dlv_worker *w, struct job *job, pr_mono now)

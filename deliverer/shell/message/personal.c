@@ -72,7 +72,7 @@ static bool keeps_sender(const struct pr_config *c, const struct job *job)
     if (!pr_mail_gets_return_path(e) || job->group.n_rcpts != 1)
         return true;
     bool wants_dsn = (job->group.rcpts[0].notify & ~(unsigned)MAIL_NOTIFY_NEVER) != 0;
-    if (wants_dsn && !c->feedback.verp.with_notify && (e->protections & MAIL_PROTECT_BOUNCES) == 0)
+    if (wants_dsn && (e->protections & MAIL_PROTECT_BOUNCES) == 0)
         return true;
     return !pr_config_verp_via(c, job->conn != NULL ? job->conn->hop : pr_config_route(c, job->key));
 }
@@ -84,7 +84,7 @@ static bool dmarc_needs_sender(const struct dlv_worker *w, const struct job *job
     const struct pr_conf_feedback *f = &w->set->config->feedback;
     const struct mail_envelope *e = &job->envelope;
     struct pr_slice path = pr_slice_str(f->verp.domain);
-    if (!f->verp.keep_aligned || path.len == 0 || job->domain != NULL || e->sender.len == 0 ||
+    if (path.len == 0 || job->domain != NULL || e->sender.len == 0 ||
         dlv_domains_are_nested(path, pr_slice_from(e->sender, pr_slice_rfind(e->sender, '@') + 1)))
         return false;
     struct pr_arena arena = {0};

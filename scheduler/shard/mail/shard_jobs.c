@@ -11,14 +11,11 @@
 #include "common/base/plant.h"
 #include "common/conf/delivery/policy.h"
 #include "common/mail/routing_key.h"
-#include "common/wire/version.h"
 #include "scheduler/shard/admin/shard_actions.h"
 #include "scheduler/shard/limits/shard_pool_changes.h"
 #include "scheduler/shard/limits/shard_sites.h"
 #include "scheduler/shard/mail/shard_admission.h"
 #include "scheduler/shard/mail/shard_campaigns.h"
-#include "scheduler/shard/mail/shard_old_lanes.h"
-#include "scheduler/shard/mail/shard_unpack.h"
 #include "scheduler/shard/mail/shard_unread.h"
 #include "scheduler/shard/mail/shard_untimely.h"
 #include "scheduler/shard/reports/shard_history.h"
@@ -123,36 +120,18 @@ void sched_shard_send_job(void *data, const struct sched_issue *issue)
                       now > issue->row.key.due_ms ? (now - issue->row.key.due_ms) * 1000 : 0);
 }
 
-static bool goes_bare(const struct shard *s, const struct lane_facts *lane, const struct sched_issue *issue)
+static bool goes_bare(const struct shard *s, const struct sched_issue *issue)
 {
-    return lane->fetches && s->jobs->turn_bodies >= s->shares.bodies_bytes && issue->row.size_bytes >= BARE_MIN;
-}
-
-/* For a lane that cannot unpack. The job's packed body is replaced; in the payload it begins at `at`. */
-static int unpack_job(struct shard *s, struct pr_buf *payload, size_t at, struct pr_qread_job *q)
-{
-    payload->len = at;
-    pr_shared_unref(q->shared);
-    q->shared = NULL;
-    return sched_shard_read_chunk(s, &q->msg, 0, payload);
+    return s->jobs->turn_bodies >= s->shares.bodies_bytes && issue->row.size_bytes >= BARE_MIN;
 }
 
 /* ret->inlined is also set for a body that could have come along, but is left out. */
 static int read_job(struct shard *s, const struct sched_issue *issue, bool bare, struct pr_buf *payload, struct pr_qread_job *ret)
 {
-    const struct lane_facts *lane = pr_map_get(&s->lanes, issue->lane);
-    bool unpacks = lane->level >= WIRE_LEVEL_PACKING;
-    size_t at = payload->len;
     PR_TRY(pr_qread_job(s->stage, issue->ref.msg_id, (uint16_t)issue->ref.group, WIRE_INLINE_BODY_MAX, &s->turn, bare ? NULL : payload, ret));
-    if (sched_shard_deliverer_is_too_old(s, lane, ret->msg.envelope))
-        return PR_EVERSION;
     /* A report by HTTPS waits for no connection. */
-    if (bare && (pr_conf_is_tls_post(pr_mail_key_domain(ret->group.domain)) || (unpacks && ret->msg.stored_bytes < BARE_MIN)))
+    if (bare && (pr_conf_is_tls_post(pr_mail_key_domain(ret->group.domain)) || ret->msg.stored_bytes < BARE_MIN))
         return read_job(s, issue, false, payload, ret);
-    if (!unpacks && ret->inlined && ret->msg.packed_with.len > 0)
-        PR_TRY(unpack_job(s, payload, at, ret));
-    if (!unpacks)
-        ret->msg.packed_with = ret->group.signed_as = PR_SLICE_LIT("");
     if (bare)
         ret->inlined = ret->msg.n_chunks == 1 && ret->msg.size_bytes <= WIRE_INLINE_BODY_MAX;
     return 0;
@@ -256,7 +235,7 @@ static void flush_lane(struct shard *s, uint32_t lane_id, size_t first)
     for (size_t i = first; i < s->jobs->list.n; i++) {
         if (s->jobs->list.items[i].lane != lane_id)
             continue;
-        bool bare = lane != NULL && goes_bare(s, lane, &s->jobs->list.items[i]);
+        bool bare = lane != NULL && goes_bare(s, &s->jobs->list.items[i]);
         if (payload.cap == 0 && !bare)
             (void)pr_buf_reserve(&payload, payload_room(s, lane_id, i));
         /* Skip the job if its lane is gone or this node is about to stop leading. The core knows that, or learns it from

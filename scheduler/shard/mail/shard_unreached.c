@@ -15,7 +15,8 @@ static bool is_unreached(uint16_t code, struct pr_slice status, struct pr_slice 
 
 bool sched_shard_result_unreached(const struct shard *s, const struct wire_result *r)
 {
-    if (!s->config->queue.probe_unreachable || r->n_rcpts == 0 || r->stage > MAIL_STAGE_EHLO)
+    (void)s;
+    if (r->n_rcpts == 0 || r->stage > MAIL_STAGE_EHLO)
         return false;
     const struct wire_rcpt_result *first = &r->rcpts[0];
     /* With MAIL_SCOPE_RCPT, the name servers of one domain have failed, and its site may work. */

@@ -429,33 +429,6 @@ def test_a_command_is_killed_at_the_timeout(site):
         assert "time" in deferred(site, send(site, user(site, "|sleep 600")))
 
 
-@pytest.fixture
-def one_destination(site):
-    """For all users. test_local_users.py has a destination for each."""
-    site.write_config({"local": {"destination_per_user": False}})
-    Cli(site).ok("config", "apply")
-    yield
-    site.write_config()
-    Cli(site).ok("config", "apply")
-
-
-def test_a_hanging_user_stops_nobody_else(site, one_destination):
-    slow, beside, later = user(site, "|flock -s gate true"), user(site), user(site)
-    with open(site.accounts.write(f"home/{slow}/gate", "", slow), "rb") as gate:
-        fcntl.flock(gate, fcntl.LOCK_EX)
-        first = site.submit([f"{slow}@ours.example", f"{beside}@ours.example"])
-        wait_until(lambda: mbox(site, beside))
-        ids = [send(site, slow, sender=f"a@sender{i}.example") for i in range(30)]
-        wait_until(
-            lambda: str(site.messages()).count("earlier local deliveries") >= len(ids) - 1, 30, "all but one wait"
-        )
-        for _ in range(10):
-            send(site, later)
-        wait_until(lambda: len(mbox(site, later)) == 10)
-    for id_ in [first, *ids]:  # a failed attempt would wait for an hour
-        gone(site, id_)
-
-
 def test_orders_come_from_the_deliverer_only(site):
     st = os.stat(site.socket)
     assert (st.st_uid, st.st_gid, st.st_mode & 0o7) == (site.accounts.uid[DAEMONS], 0, 0)

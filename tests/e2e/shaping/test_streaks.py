@@ -87,10 +87,3 @@ def test_a_smarthost_and_a_rule_of_the_operator(box):
     box.sink.rules["eod"] = REJECTED
     start_with_smarthost(box, replies=[OWN_RULE])
     assert outcomes(box, "dest.example", 5) == ["bounced"] * 5
-
-
-def test_a_smarthost_without_the_setting(box):
-    box.sink.rules["eod"] = REJECTED
-    start_with_smarthost(box, count_refusals=False)
-    assert outcomes(box, "dest.example", 5) == ["bounced"] * 5
-    wait_until(lambda: "count_refusals" in problem(box), 30, "the operator is told")

@@ -252,7 +252,6 @@ static void lane(struct fuzz *f, uint8_t a, uint8_t b)
     if (b & 1) {
         *c = ++f->next_connection;
         sched_lane_up(f->sched, f->now, *c, a % LANES + 1u, b & 2 ? 1 : b, 1u + (b >> 3));
-        sched_lane_takes_lines(f->sched, *c);
     } else {
         sched_lane_down(f->sched, f->now, *c);
         *c = 0;

@@ -2,7 +2,6 @@
 #include <glob.h>
 #include <unistd.h>
 
-#include "common/wire/version.h"
 #include "deliverer/shell/connect/conn.h"
 #include "deliverer/shell/job.h"
 #include "deliverer/shell/process.h"
@@ -84,27 +83,9 @@ const char *lane_node_id(const struct world *w, unsigned index)
 
 /* --- packed mail --- */
 
-static bool is_old(const struct world *w) { return w->plan.old_deliverer && w->running->id == PROC_LANE; }
-
-WRAP(void, pr_wire_encode, const struct wire_msg *m, struct pr_buf *header, struct pr_buf *payload)
-{
-    struct wire_msg old;
-    if (is_old(the_world()) && (m->type == WIRE_HELLO || m->type == WIRE_BODY_GET)) {
-        old = *m;
-        if (m->type == WIRE_HELLO)
-            old.hello.feature_level = WIRE_LEVEL_PACKING - 1;
-        else
-            old.body_get.as_stored = false;
-        m = &old;
-    }
-    REAL(pr_wire_encode)(m, header, payload);
-}
-
 WRAP(int, pr_unpack, void *unpacker, struct pr_slice dictionary, struct pr_slice packed, struct pr_buf *out)
 {
     struct world *w = the_world();
-    if (is_old(w))
-        broken("a deliverer of an earlier version gets packed mail");
     w->n.unpacked += w->running->id >= PROC_LANE;
     return REAL(pr_unpack)(unpacker, dictionary, packed, out);
 }

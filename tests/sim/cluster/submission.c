@@ -7,7 +7,7 @@
 const char submission_settings[] =
     "dkim: {also_sign_as: sim.test, keys: [{domain: sim.test, selector: one, key_file: " ROOT "/dkim.pem}]}\n"
     "feedback:\n"
-    "  verp: {classes: [transactional, normal, bulk], domain: " RETURN_PATHS ", keep_aligned: false, via_relay: true}\n"
+    "  verp: {classes: [transactional, normal, bulk], domain: " RETURN_PATHS ", via_relay: true}\n"
     "  forward_to: postmaster@sim.test\n"
     "  keys: [{secret: only-for-the-simulation-and-long-enough}]\n";
 

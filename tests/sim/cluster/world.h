@@ -107,7 +107,6 @@ struct plan {
     size_t mails;
     bool features;        /* backups, webhooks, self-service and the guard are on too */
     bool one_directory;   /* the daemons of a single machine share it */
-    bool old_deliverer;   /* the first is of the version before packing */
     bool no_idling;       /* connections close at once */
     const char *cluster;  /* more settings of that section; or NULL */
     bool mailings; /* most mail is similar to other mail, so that ingresses pack it: mailings.c */

@@ -85,8 +85,7 @@ static void on_limit(void *data, struct pr_slice destination, struct pr_slice po
     (void)pool;
     *ret = (struct gate_limit){.connections = CEILING,
                                .all_connections = CEILING * s->host->sources,
-                               .messages_per_connection = OUR_PER_CONNECTION,
-                               .count_refusals = true};
+                               .messages_per_connection = OUR_PER_CONNECTION};
 }
 
 static void on_grant(void *data, uint64_t holder, uint64_t t_seq, const struct gate_slot *items, size_t n)
@@ -268,11 +267,7 @@ static struct dlv_reply classify(struct sender *s, const struct conn *c)
     return (struct dlv_reply){r.code == 250   ? DLV_SIGN_DELIVERED
                               : r.code == 421 ? DLV_SIGN_CLOSED
                                               : DLV_SIGN_DEFERRED,
-                              cause,
-                              r.reply,
-                              subject_of(s, c),
-                              .before_rcpt = r.stage < MAIL_STAGE_RCPT,
-                              .may_limit = true};
+                              cause, r.reply, subject_of(s, c), .before_rcpt = r.stage < MAIL_STAGE_RCPT};
 }
 
 static void conn_replied(struct sender *s, struct conn *c)

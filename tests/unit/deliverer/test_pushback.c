@@ -120,8 +120,8 @@ static void test_a_deferral_counts_if_the_message_passes_elsewhere(void **state)
 static void test_a_connection_that_is_deferred_at_mail_is_not_accepted_yet(void **state)
 {
     struct world w;
-    const struct dlv_reply deferred = {DLV_SIGN_DEFERRED, REFUSAL_UNKNOWN,     TEXT,
-                                       mail(0, USUAL, 0), .before_rcpt = true, .may_limit = true};
+    const struct dlv_reply deferred = {DLV_SIGN_DEFERRED, REFUSAL_UNKNOWN, TEXT, mail(0, USUAL, 0),
+                                       .before_rcpt = true};
     (void)state;
     world_open(&w, 2);
     (void)started(&w);
@@ -187,9 +187,8 @@ static void test_early_retries_need_a_working_host_and_end(void **state)
 
 static bool without_reason(struct world *w, struct dlv_job *job, size_t recipient)
 {
-    return answer(
-        w, job,
-        (struct dlv_reply){DLV_SIGN_DEFERRED, REFUSAL_UNKNOWN, TEXT, mail(recipient, USUAL, 0), .may_limit = true});
+    return answer(w, job,
+                  (struct dlv_reply){DLV_SIGN_DEFERRED, REFUSAL_UNKNOWN, TEXT, .mail = mail(recipient, USUAL, 0)});
 }
 
 static void test_a_second_turn_tells_a_limit_from_greylisting(void **state)

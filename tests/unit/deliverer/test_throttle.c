@@ -16,6 +16,7 @@ struct run {
     struct mail_throttle t;
     int64_t now;
     bool wordless;
+    uint64_t seed;
 };
 
 static uint32_t rate(const struct run *r) { return pr_throttle_per_hour(&r->t, r->now); }
@@ -30,7 +31,7 @@ static unsigned offer(struct run *r, int64_t seconds, unsigned deferred_percent)
 {
     struct pr_rng rng;
     unsigned n = 0;
-    pr_rng_init(&rng, 1);
+    pr_rng_init(&rng, 1 + r->seed);
     for (int64_t end = r->now + seconds * 1000; r->now < end; n++) {
         bool deferred = pr_rng_below(&rng, 100) < deferred_percent;
         const struct mail_pushback p = {.throttled = deferred && !r->wordless, .deferred = deferred && r->wordless};
@@ -134,7 +135,6 @@ static struct counted offer_to_average(struct run *r, unsigned per_hour, bool st
         n.taken += taken;
         n.deferred += !taken;
         pr_throttle_step(&r->t, taken, &(struct mail_pushback){.throttled = !taken}, true, r->now);
-        pr_throttle_expect_quota(&r->t, true);
     }
     return n;
 }
@@ -189,22 +189,11 @@ static void test_a_low_limit_that_was_lifted_is_forgotten(void **state)
     assert_int_equal(gap_ms(&r), HOUR_MS / FULL_PER_HOUR);
 }
 
-static void test_a_low_limit_ends_with_its_setting(void **state)
-{
-    struct run r = {0};
-    (void)state;
-    (void)offer_to_average(&r, 900, false, 120);
-    pr_throttle_expect_quota(&r.t, false);
-    sleep_for_a_day(&r);
-    assert_int_equal(rate(&r), 0);
-}
-
 static void test_a_long_partial_failure_is_no_low_limit(void **state)
 {
     (void)state;
     for (unsigned percent = 20; percent <= 70; percent += 2) {
         struct run r = {0};
-        pr_throttle_expect_quota(&r.t, true);
         (void)offer(&r, 120, 0);
         (void)offer(&r, 1800, percent);
         assert_int_equal(r.t.failed_rises, 0);
@@ -309,12 +298,18 @@ static void test_a_back_off_does_not_hold_a_mailing_to_a_trickle(void **state)
     assert_int_equal(offer(&r, 10, 0), 100);
 }
 
+/* In the median: with a fifth deferred, about one history in ten stays at a very low rate. */
 static void test_deferrals_at_random_cost_little(void **state)
 {
+    enum { SEEDS = 9 };
     static const unsigned rows[][2] = {{2, 98}, {4, 85}, {8, 70}, {20, 70}, {40, 60}};
     (void)state;
-    for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++)
-        assert_in_range(offer(&(struct run){0}, 3600, rows[i][0]) * 100 / FULL_PER_HOUR, rows[i][1], 100);
+    for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
+        unsigned good = 0;
+        for (uint64_t seed = 0; seed < SEEDS; seed++)
+            good += offer(&(struct run){.seed = seed}, 3600, rows[i][0]) * 100 / FULL_PER_HOUR >= rows[i][1];
+        assert_in_range(good, SEEDS / 2 + 1, SEEDS);
+    }
 }
 
 static void test_a_used_up_quota_is_only_probed(void **state)
@@ -435,7 +430,6 @@ int main(void)
         cmocka_unit_test(test_a_low_limit_is_probed_seldom_and_outlasts_the_night),
         cmocka_unit_test(test_mail_that_only_seemed_exempt_does_not_lift_the_rate_twice),
         cmocka_unit_test(test_a_low_limit_that_was_lifted_is_forgotten),
-        cmocka_unit_test(test_a_low_limit_ends_with_its_setting),
         cmocka_unit_test(test_a_long_partial_failure_is_no_low_limit),
         cmocka_unit_test(test_a_confirmed_rate_holds_and_outlasts_an_outage),
         cmocka_unit_test(test_a_back_off_does_not_hold_a_mailing_to_a_trickle),

@@ -222,8 +222,7 @@ static void test_causes(void **state)
     };
     struct faults f = {0};
     struct pr_replies *r =
-        rules_of("adaptive_replies: true\n"
-                 "replies: [{name: late, match: tonight, about: site, then: wait, sample: '421 tonight'}]", &f);
+        rules_of("replies: [{name: late, match: tonight, about: site, then: wait, sample: '421 tonight'}]", &f);
     (void)state;
     for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
         struct pr_refusal x = {MAIL_STAGE_RCPT, .remote = PR_SLICE_LIT("mx"), .reply = pr_slice_str(rows[i].reply)};

@@ -16,7 +16,7 @@ struct fixture {
     struct pr_now now;
     uint64_t epoch, t_seq, seq;
     uint32_t ceiling, slots, most, refusals, deleted, logged, message_ms;
-    bool fixed, count_refusals;
+    bool fixed;
     uint32_t tarpit_from; /* connections; 0: none */
     const char *pool;
     struct learned_rows row; /* the last one */
@@ -27,7 +27,7 @@ static void on_limit(void *data, struct pr_slice destination, struct pr_slice po
     const struct fixture *f = data;
     (void)destination;
     (void)pool;
-    *ret = (struct gate_limit){.connections = f->ceiling, .fixed = f->fixed, .count_refusals = f->count_refusals};
+    *ret = (struct gate_limit){.connections = f->ceiling, .fixed = f->fixed};
 }
 
 static void on_grant(void *data, uint64_t holder, uint64_t t_seq, const struct gate_slot *items, size_t n)
@@ -246,10 +246,10 @@ static void test_a_dip_by_one_after_a_probe_delays_the_next_for_hours_only(void 
 }
 
 /* One reply has come, and then none for a minute. */
-static uint32_t window_after_hanging(bool count_refusals)
+static uint32_t window_after_hanging(void)
 {
     struct control c = {0};
-    struct control_report r = {.ceiling = 50, .has_backlog = true, .worked = true, .count_refusals = count_refusals};
+    struct control_report r = {.ceiling = 50, .has_backlog = true, .worked = true};
     sched_window_init(&c.window, 2, (pr_mono){DAY_MS});
     for (uint64_t s = 0; s < 60; s++) {
         r.lent = r.accepted = c.window.size;
@@ -261,8 +261,7 @@ static uint32_t window_after_hanging(bool count_refusals)
 static void test_hung_transactions_open_few_connections(void **state)
 {
     (void)state;
-    assert_in_range(window_after_hanging(true), 9, 15);
-    assert_int_equal(window_after_hanging(false), 50);
+    assert_in_range(window_after_hanging(), 9, 15);
 }
 
 static void test_an_inherited_window_with_very_slow_replies_is_tested(void **state)
@@ -287,8 +286,7 @@ static void test_an_inherited_window_with_very_slow_replies_is_tested(void **sta
 static void test_a_pause_after_a_probe_is_a_punishment(void **state)
 {
     struct control c = {0};
-    struct control_report r = {
-        .ceiling = 50, .lent = 1, .accepted = 1, .has_backlog = true, .waits = true, .count_refusals = true};
+    struct control_report r = {.ceiling = 50, .lent = 1, .accepted = 1, .has_backlog = true, .waits = true};
     pr_mono now = {DAY_MS};
     (void)state;
     sched_window_init(&c.window, 2, now);
@@ -301,12 +299,11 @@ static void test_a_pause_after_a_probe_is_a_punishment(void **state)
 }
 
 /* Two connections seemed to work, because the host refuses the second only at MAIL. */
-static bool is_held_at_one_for_days(bool count_refusals)
+static bool is_held_at_one_for_days(void)
 {
     struct control_window w;
     pr_mono now = {DAY_MS};
     sched_window_init(&w, 3, now);
-    w.count_refusals = count_refusals;
     w.proven = 2;
     sched_window_refused(&w, 2, now);
     sched_window_refused(&w, 1, now);
@@ -322,8 +319,7 @@ static bool is_held_at_one_for_days(bool count_refusals)
 static void test_a_punishment_below_what_seemed_proven_is_learned(void **state)
 {
     (void)state;
-    assert_true(is_held_at_one_for_days(true));
-    assert_false(is_held_at_one_for_days(false));
+    assert_true(is_held_at_one_for_days());
 }
 
 /* The seventh connection is punished, and the open ones end one by one before any size has been proven. */
@@ -348,7 +344,6 @@ static void test_the_evidence_of_a_host_outlasts_the_restart_of_its_deliverer(vo
 {
     struct fixture *f = *state;
     struct gate_path_info info;
-    f->count_refusals = true;
     (void)send_to(f, "b", 100, 5);
     sched_gate_lane_up(f->gate, f->now, 1, 2);
     pass(f, 10 * 1000);
@@ -374,7 +369,6 @@ static bool is_slowed_by_deferrals(struct fixture *f, const char *name, uint32_t
 static void test_a_new_gate_believes_deferrals_of_a_host_that_took_mail_before(void **state)
 {
     struct fixture *f = *state;
-    f->count_refusals = true;
     assert_false(is_slowed_by_deferrals(f, "b", 300));
     new_gate(f);
     assert_false(is_slowed_by_deferrals(f, "c", 0));
@@ -383,7 +377,7 @@ static void test_a_new_gate_believes_deferrals_of_a_host_that_took_mail_before(v
 }
 
 /* A message is due every two seconds, and takes half a second unless it hangs. */
-static uint32_t window_under_a_rate(bool count_refusals, bool hangs)
+static uint32_t window_under_a_rate(bool hangs)
 {
     struct control c = {0};
     struct control_report r = {.ok = !hangs,
@@ -392,8 +386,7 @@ static uint32_t window_under_a_rate(bool count_refusals, bool hangs)
                                .lent = 1,
                                .accepted = 1,
                                .has_backlog = true,
-                               .worked = true,
-                               .count_refusals = count_refusals};
+                               .worked = true};
     sched_window_init(&c.window, 1, (pr_mono){DAY_MS});
     pr_throttle_load(
         &c.rate, 0,
@@ -408,14 +401,13 @@ static uint32_t window_under_a_rate(bool count_refusals, bool hangs)
 static void test_a_rate_that_one_connection_fills_gets_no_second(void **state)
 {
     (void)state;
-    assert_int_equal(window_under_a_rate(true, false), 1);
-    assert_int_equal(window_under_a_rate(false, false), 2);
+    assert_int_equal(window_under_a_rate(false), 1);
 }
 
 static void test_a_rate_does_not_keep_mail_behind_a_hung_transaction(void **state)
 {
     (void)state;
-    assert_int_equal(window_under_a_rate(true, true), 2);
+    assert_int_equal(window_under_a_rate(true), 2);
 }
 
 /* The messages that began over 50 connections take up to ten minutes. */
@@ -455,9 +447,8 @@ static unsigned send_from_two(struct fixture *f, uint32_t host_limit, uint32_t l
     return (unsigned)tried[0] + tried[1];
 }
 
-static void let_two_probes_become_due(struct fixture *f, bool count_refusals)
+static void let_two_probes_become_due(struct fixture *f)
 {
-    f->count_refusals = count_refusals;
     sched_learned_rows_fini(&f->row);
     new_gate(f);
     (void)send_from_two(f, 3, 3, 600);
@@ -468,17 +459,15 @@ static void let_two_probes_become_due(struct fixture *f, bool count_refusals)
 static void test_sources_do_not_probe_together(void **state)
 {
     struct fixture *f = *state;
-    let_two_probes_become_due(f, true);
+    let_two_probes_become_due(f);
     assert_int_equal(send_from_two(f, 100, 3, 20), 1);
     assert_int_equal(send_from_two(f, 100, 3, 20), 2);
 }
 
-static void test_without_the_setting_or_after_a_flush_they_do(void **state)
+static void test_after_a_flush_they_do(void **state)
 {
     struct fixture *f = *state;
-    let_two_probes_become_due(f, false);
-    assert_int_equal(send_from_two(f, 100, 3, 20), 2);
-    let_two_probes_become_due(f, true);
+    let_two_probes_become_due(f);
     sched_gate_relearn(f->gate, f->now, PR_SLICE_LIT("b"));
     assert_int_equal(send_from_two(f, 100, 3, 20), 2);
 }
@@ -490,7 +479,6 @@ static void test_a_rise_is_blamed_from_when_it_can_be_used(void **state)
     sched_window_init(&w, 2, (pr_mono){DAY_MS});
     w.proven = 1;
     w.punished_at = 2;
-    w.count_refusals = true;
     const pr_mono later = {DAY_MS + 600 * 1000};
     sched_window_withheld(&w, later);
     sched_window_away(&w, true, pr_mono_add(later, 20 * 1000));
@@ -580,7 +568,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_young_limit_is_probed_within_its_age, begin, end),
         cmocka_unit_test_setup_teardown(test_a_limit_that_has_moved_is_not_probed_like_a_new_one, begin, end),
         cmocka_unit_test_setup_teardown(test_sources_do_not_probe_together, begin, end),
-        cmocka_unit_test_setup_teardown(test_without_the_setting_or_after_a_flush_they_do, begin, end),
+        cmocka_unit_test_setup_teardown(test_after_a_flush_they_do, begin, end),
         cmocka_unit_test(test_a_rate_does_not_keep_mail_behind_a_hung_transaction),
         cmocka_unit_test(test_a_punishment_below_what_seemed_proven_is_learned),
         cmocka_unit_test_setup_teardown(test_a_new_gate_believes_deferrals_of_a_host_that_took_mail_before, begin, end),

@@ -169,7 +169,6 @@ static void test_a_late_source_is_told_from_a_blocked_one(void **state)
 struct narrow_host {
     uint32_t connections;   /* from all sources; it takes one from each */
     unsigned blocks_last_s; /* for so long it refuses the last source in any case */
-    bool count_refusals;
     uint32_t sent[SOURCES]; /* in half an hour */
 };
 
@@ -177,7 +176,6 @@ static struct narrow_host send_to(struct narrow_host h)
 {
     struct fixture *f = fixture_new(1, 100, 0);
     uint32_t *open = f->open[0];
-    f->limit.count_refusals = h.count_refusals;
     for (unsigned second = 0; second < 1800; second++) {
         for (size_t s = 0; s < SOURCES; s++) {
             const struct lease has = f->given[0][s];
@@ -199,20 +197,19 @@ static struct narrow_host send_to(struct narrow_host h)
 static void test_a_late_source_gets_a_turn_if_none_can_spare_a_connection(void **state)
 {
     (void)state;
-    assert_in_range(send_to((struct narrow_host){2, .count_refusals = true}).sent[2], 1100, 1800);
-    assert_in_range(send_to((struct narrow_host){1, .count_refusals = true}).sent[2], 300, 1800);
-    assert_int_equal(send_to((struct narrow_host){1, .count_refusals = false}).sent[0], 1799);
+    assert_in_range(send_to((struct narrow_host){.connections = 2}).sent[2], 1100, 1800);
+    assert_in_range(send_to((struct narrow_host){.connections = 1}).sent[2], 300, 1800);
 }
 
 static void test_a_source_is_tried_again_after_an_accident(void **state)
 {
     (void)state;
-    assert_in_range(send_to((struct narrow_host){2, .blocks_last_s = 200, .count_refusals = true}).sent[2], 300, 1800);
+    assert_in_range(send_to((struct narrow_host){.connections = 2, .blocks_last_s = 200}).sent[2], 300, 1800);
 }
 
 static void test_a_blocked_source_costs_the_others_little(void **state)
 {
-    const struct narrow_host h = send_to((struct narrow_host){2, .blocks_last_s = 1800, .count_refusals = true});
+    const struct narrow_host h = send_to((struct narrow_host){.connections = 2, .blocks_last_s = 1800});
     (void)state;
     assert_in_range(h.sent[0] + h.sent[1], 3580, 3600);
 }

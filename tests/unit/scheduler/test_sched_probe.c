@@ -69,7 +69,6 @@ static unsigned probe_for_a_while(uint32_t dead)
     actions.unreached = is_unreached;
     actions.routed = is_routed;
     sh->sched->act = &actions;
-    sh->sched->cfg.probes = true;
     shell_lane(sh, 1, 1000);
     add_flows(sh, FIRST_DEAD + dead - 1);
     for (unsigned second = 1; second <= SECONDS; second++) {
