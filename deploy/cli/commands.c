@@ -59,9 +59,7 @@ const struct cli_command cli_commands[] = {
      "check the configuration and report errors and warnings by line",
      "An error would stop a daemon, or make it reject or delay mail. Files named in settings are checked too. As root, it\n"
      "checks with the permissions of the daemons' user: --user, else the owner of data_dir, else postrider.\n"
-     "Exit code 0: no errors, 1: errors, 2: usage. With --strict, warnings count as errors.\n"
-     "Notes name what has changed since the release in written_for. They never fail the check, nor do newer warnings.\n"
-     "It also lists the defaults that a higher written_for would change.\n"},
+     "Exit code 0: no errors, 1: errors, 2: usage. With --strict, warnings count as errors.\n"},
     {"config", "show", "[FILE]", 0, 1, TAKES(CLI_NON_DEFAULT), CLI_SETUP, cli_cmd_config_show,
      "print the effective settings, including defaults (postconf)", "Prints YAML, or JSON with -o json. Secrets are hidden.\n"},
     {"config", "diff", "[FILE]", 0, 1, TAKES(CLI_NO_HEADERS), CLI_SETUP, cli_cmd_config_diff,
@@ -156,7 +154,7 @@ const struct cli_command cli_commands[] = {
      CLI_MESSAGE_ID, CLI_TENANT, CLI_CAMPAIGN, CLI_SINCE, CLI_UNTIL, CLI_OUTCOME), CLI_QUEUE, cli_cmd_msg_find,
      "search queued and delivered mail by address, Message-ID or campaign",
      "With ADDRESS, lists the queued, finished and refused mail to that recipient, and its suppressions. That needs\n"
-     "events.enabled; events.refusals adds refused mail, and events.subjects the subjects.\n"
+     "events.enabled; events.subjects adds the subjects.\n"
      "Otherwise, searches the event log, if it is enabled, and the in-memory history (admin.history).\n"
      "The newest mail comes first. All options must match. A search for an alias also finds mail to its members.\n"
      "`msg trace` shows a message's full history.\n"

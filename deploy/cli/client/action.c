@@ -1,33 +1,12 @@
 #include "deploy/cli/client/action.h"
 
 #include <signal.h>
-#include <string.h>
 
 #include "common/base/alloc.h"
 #include "deploy/cli/client/request.h"
 #include "scheduler/api/merge/merge.h"
 
 enum { LEADER_PAUSE_MS = 200 };
-
-/* Schedulers before 0.5.0 refuse a cursor. */
-static bool all_take_steps(struct api *a, const json_t *body)
-{
-    json_t *probe = json_pack("{s:O, s:O*, s:[], s:b, s:{}}", "action", json_object_get(body, "action"), "to",
-                              json_object_get(body, "to"), "ids", "dry_run", true, "cursor");
-    json_t *answer = NULL, *error;
-    const char *node;
-    const bool quiet = a->quiet;
-    const unsigned missing = a->missing;
-    a->quiet = true;
-    bool all = cli_api_one(a, "POST", CLI_ACTIONS, probe, &answer) == CLI_OK;
-    json_object_foreach (json_object_get(answer, "node_errors"), node, error)
-        all = all && json_is_string(error) && strstr(json_string_value(error), "\"cursor\"") == NULL;
-    a->quiet = quiet;
-    a->missing = missing;
-    json_decref(answer);
-    json_decref(probe);
-    return all;
-}
 
 struct steps {
     json_t *body, *cursor, *sum;
@@ -112,7 +91,7 @@ static int take_steps(struct api *a, struct steps *s, const sigset_t *signals)
 
 int cli_act(struct api *a, json_t *body, json_t **ret)
 {
-    if (json_object_get(body, "ids") != NULL || !all_take_steps(a, body))
+    if (json_object_get(body, "ids") != NULL)
         return cli_api_one(a, "POST", CLI_ACTIONS, body, ret);
     struct steps s = {.body = json_copy(body), .cursor = json_object()};
     sigset_t signals, before;

@@ -24,7 +24,6 @@ struct api {
     bool quiet;           /* print nothing about failed calls */
     bool unconfirmed;     /* changes return before they hold: see cli_api_confirm */
     bool said_unconfirmed;
-    bool direct, probed;  /* it asks the nodes itself (direct.h); it has found out whether it must */
     size_t one;       /* the node that cli_api_one asks first */
     struct cli_nodes nodes; /* see cli_api_nodes */
 };

@@ -1,4 +1,4 @@
-/* event_text.h - formats message events (/api/v1/events, .../trace) as lines for people. */
+/* event_text.h - formats message events (/api/v2/events, .../trace) as lines for people. */
 #ifndef PR_DEPLOY_CLI_CLIENT_EVENT_TEXT_H
 #define PR_DEPLOY_CLI_CLIENT_EVENT_TEXT_H
 

@@ -65,7 +65,7 @@ struct cli_search cli_search_log(const struct api *a, const char *query, cli_sea
     struct api quiet = *a;
     size_t i;
     json_t *page, *e;
-    pr_buf_printf(&path, "/api/v1/log/search?%s&cursor=", query);
+    pr_buf_printf(&path, "/api/v2/log/search?%s&cursor=", query);
     size_t fixed = path.len;
     quiet.quiet = true;
     for (unsigned pages = 1; !s.whole && cli_api_one(&quiet, "GET", pr_buf_cstr(&path), NULL, &page) == CLI_OK; pages++) {

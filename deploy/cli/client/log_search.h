@@ -1,4 +1,4 @@
-/* log_search.h - searches the event log (/api/v1/log/search) page by page. Every node reaches all of it, so one that answers is enough.
+/* log_search.h - searches the event log (/api/v2/log/search) page by page. Every node reaches all of it, so one that answers is enough.
  * Thread: main. */
 #ifndef PR_DEPLOY_CLI_CLIENT_LOG_SEARCH_H
 #define PR_DEPLOY_CLI_CLIENT_LOG_SEARCH_H

@@ -184,8 +184,6 @@ static void list_members(const struct pr_config *c, const json_t *record, const 
         if (node_named(ret, name) == NULL)
             add_node(ret, name, source, true);
     }
-    for (i = 0; i < ret->n; i++)
-        ret->items[i].id = cli_api_num(cli_api_find(members, "name", ret->items[i].name), "id");
 }
 
 /* Asks these at once, and takes the newest record. False: none of them has one. */

@@ -15,7 +15,6 @@ enum { CLI_NODES_MAX = 160 /* all members, and those that ask to join */, CLI_NO
 
 struct cli_node {
     char name[CLI_NODE_NAME_MAX + 1];
-    uint64_t id;                  /* of the member; 0: not known */
     const struct pr_hostport *at; /* NULL: it has no admin address */
     bool through;                 /* `at` is another node, which passes the request on */
 };

@@ -3,12 +3,11 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "deploy/cli/client/direct.h"
 
-enum { LEADER_PAUSE_MS = 500, PROBE_MS = 2000, SHARD_LINES = 6 };
+enum { LEADER_PAUSE_MS = 500, SHARD_LINES = 6 };
 
 /* How much an outcome says about the request. */
-enum weight { UNTOUCHED, TOO_OLD, UNAVAILABLE, REFUSED, BEHIND, ANSWERED };
+enum weight { UNTOUCHED, UNAVAILABLE, REFUSED, BEHIND, ANSWERED };
 
 struct request {
     const char *method, *path, *body;
@@ -20,8 +19,6 @@ struct outcome {
     json_t *json;
     enum weight weight;
 };
-
-static bool is_v2(const struct request *r) { return pr_slice_starts(pr_slice_str(r->path), PR_SLICE_LIT(CLI_API_V2)); }
 
 static void outcome_fini(struct outcome *o)
 {
@@ -37,7 +34,6 @@ static struct cli_node choice(struct api *a, size_t i)
 
 static enum weight weight_of(const struct outcome *o)
 {
-    const json_t *error = json_object_get(o->json, "error");
     unsigned status = o->q.pending.answer.status;
     if (status / 100 == 2) /* all would miss the same shards */
         return cli_api_bool(o->json, "behind") && json_array_size(json_object_get(o->json, "missing_shards")) == 0
@@ -46,8 +42,6 @@ static enum weight weight_of(const struct outcome *o)
     if (status == 0)
         return o->node.through || o->q.pending.rc == PR_ETIMEOUT || o->q.pending.rc == PR_ECLOSED ? UNAVAILABLE
                                                                                                   : UNTOUCHED;
-    if (strcmp(cli_api_str(error, "message"), "no such path") == 0) /* old releases have no code for this */
-        return TOO_OLD;
     if (status == CLI_API_NOT_HERE || cli_api_exit_code(status) == CLI_AUTH)
         return UNTOUCHED;
     return status == 503 || status == 504 ? UNAVAILABLE : REFUSED;
@@ -63,11 +57,10 @@ static void ask(struct api *a, size_t node, const struct request *r, struct outc
     ret->weight = weight_of(ret);
 }
 
-/* A change that may have been made is not repeated. In version 1, a node that lags may refuse what another can read. */
+/* A change that may have been made is not repeated. */
 static bool is_settled(const struct request *r, enum weight w)
 {
-    return w == ANSWERED ||
-           (is_v2(r) ? w >= (r->body != NULL ? UNAVAILABLE : REFUSED) : r->body != NULL && w >= REFUSED);
+    return r->body != NULL ? w >= UNAVAILABLE : w == REFUSED || w == ANSWERED;
 }
 
 /* A request to a machine that is off or frozen would use up the timeout, and a change could then not be sent to
@@ -107,39 +100,6 @@ static void ask_in_turn(struct api *a, const struct request *r, struct outcome *
     }
     if (!asked)
         ask(a, a->one = 0, r, best);
-}
-
-static void ask_directly(struct api *a, const struct request *r, struct outcome *ret)
-{
-    struct pr_buf path = {0};
-    *ret = (struct outcome){0};
-    pr_buf_printf(&path, "/api/v1/%s", r->path + strlen(CLI_API_V2));
-    if (cli_direct_ask(a, r->method, r->path, r->body, &ret->q.pending.answer))
-        ret->json = pr_tree_parse(pr_buf_slice(&ret->q.pending.answer.body));
-    else
-        ask_in_turn(a, &(struct request){r->method, pr_buf_cstr(&path), r->body}, ret);
-    pr_buf_fini(&path);
-}
-
-/* A change cannot be repeated, so a read finds out beforehand whether the scheduler reaches the others. */
-static void ask_cluster(struct api *a, const struct request *r, struct outcome *o)
-{
-    if (r->body != NULL && !a->probed && a->config->cluster.n_listed > 1) {
-        uint64_t timeout_ms = a->timeout_ms;
-        a->timeout_ms = PR_MIN(timeout_ms, (uint64_t)PROBE_MS);
-        ask_cluster(a, &(struct request){"GET", CLI_API_V2 "cluster?members", NULL}, o);
-        outcome_fini(o);
-        a->timeout_ms = timeout_ms;
-        a->probed = true;
-    }
-    if (!a->direct) {
-        ask_in_turn(a, r, o);
-        a->direct = o->weight == TOO_OLD || (r->body == NULL && cli_direct_reaches_more(a, o->json));
-        if (!a->direct)
-            return;
-        outcome_fini(o);
-    }
-    ask_directly(a, r, o);
 }
 
 /* Each is named once, however many pages lack it. */
@@ -188,7 +148,6 @@ void cli_api_note_unconfirmed(struct api *a, const char *who)
     cli_note("the change is stored, but not yet confirmed by %s: see `postrider status`", who);
 }
 
-/* A scheduler before 0.5.0 answers 404. */
 void cli_api_confirm(struct api *a, const struct cli_node *node)
 {
     struct http_answer r = {0};
@@ -201,15 +160,15 @@ void cli_api_confirm(struct api *a, const struct cli_node *node)
 static int send_request(struct api *a, const struct request *r, struct outcome *o)
 {
     const struct http_answer *answer = &o->q.pending.answer;
-    (is_v2(r) ? ask_cluster : ask_in_turn)(a, r, o);
-    if (!is_v2(r) && o->weight < REFUSED && !a->quiet && choices(a) > 1) { /* perhaps an election */
+    ask_in_turn(a, r, o);
+    if (r->body == NULL && answer->status == 503 && !a->quiet && choices(a) > 1) { /* perhaps an election */
         cli_sleep_ms(LEADER_PAUSE_MS);
         outcome_fini(o);
         ask(a, a->one, r, o);
     }
     note_missing(a, o->json);
     cli_api_note_unconfirmed(a, strcmp(r->method, "GET") != 0 ? answer->unconfirmed : "");
-    if (json_is_false(json_object_get(o->json, "everywhere"))) /* all that older schedulers say */
+    if (json_is_false(json_object_get(o->json, "everywhere"))) /* a shard that lags is not named in the header */
         cli_api_note_unconfirmed(a, "all shards");
     int rc = o->q.pending.rc;
     if (rc != 0)

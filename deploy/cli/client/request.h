@@ -1,15 +1,14 @@
 /* request.h - one request to a scheduler, which answers for the cluster: the one of this machine, or if that cannot,
  * another.
  *
- * Thread: main. Errors: exit codes, after saying why unless api.quiet. What an answer of version 2 lacks is named on
+ * Thread: main. Errors: exit codes, after saying why unless api.quiet. What an answer lacks is named on
  * standard error and counted in api.missing. */
 #ifndef PR_DEPLOY_CLI_CLIENT_REQUEST_H
 #define PR_DEPLOY_CLI_CLIENT_REQUEST_H
 
 #include "deploy/cli/client/api.h"
 
-/* Prefers an answer that is not `behind`. A change in version 1 may be sent more than once; one in version 2 never is.
- */
+/* The path is one of version 2. Prefers an answer that is not `behind`. A change is never sent twice. */
 int cli_api_one(struct api *a, const char *method, const char *path, json_t *body, json_t **ret);
 /* A GET whose body is returned as received. */
 int cli_api_fetch(struct api *a, const char *path, struct pr_buf *ret_body);

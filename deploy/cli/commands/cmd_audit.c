@@ -50,7 +50,7 @@ static int judge_balance(const struct cli *c, const json_t *o)
 static int fetch_balance(struct api *a, const struct cli *c, json_t **ret)
 {
     struct pr_buf path = {0};
-    pr_buf_str(&path, "/api/v1/balance?tenant=");
+    pr_buf_str(&path, "/api/v2/balance?tenant=");
     pr_percent_encode(pr_slice_str(c->values[CLI_TENANT]), &path);
     int code = cli_api_one(a, "GET", pr_buf_cstr(&path), NULL, ret);
     pr_buf_fini(&path);

@@ -277,13 +277,13 @@ static bool goal_leads(const struct api *a, const struct cluster_view *v, const 
     return strcmp(cli_api_str(cli_cluster_view_shard(v, t->shard), "leader"), t->name) == 0;
 }
 
-/* The leader of shard 0 judges that. One before 0.4.0 does not say. */
+/* The leader of shard 0 judges that. */
 static bool goal_preferred(const struct api *a, const struct cluster_view *v, const struct target *t)
 {
-    const json_t *zero = cli_cluster_view_shard(v, 0), *balanced = json_object_get(zero, "balanced_revision");
+    const json_t *zero = cli_cluster_view_shard(v, 0);
     (void)a;
     return cli_cluster_view_led(v) && !cli_api_bool(zero, "leaders_moving") &&
-           (balanced == NULL || (uint64_t)json_integer_value(balanced) >= t->revision);
+           cli_api_num(zero, "balanced_revision") >= t->revision;
 }
 
 struct change {
@@ -321,7 +321,7 @@ static bool asks_to_join(struct api *a, const struct change *what, const char *n
     return asks;
 }
 
-/* Sends the change to the leader of shard 0, who keeps the record; other nodes refuse with 421. If an answer was lost,
+/* Any node passes the change to the leader of shard 0, who keeps the record, or fails with 503. If an answer was lost,
  * or the leader could not finish, the change may have been recorded all the same. Then the second attempt is refused,
  * because it is already done. */
 static int post_change(struct api *a, const struct change *what, struct target *t, json_t *body, uint64_t deadline_ms)
@@ -333,11 +333,11 @@ static int post_change(struct api *a, const struct change *what, struct target *
             struct api quiet = *a;
             quiet.quiet = true;
             struct cli_question q;
-            cli_question_start(&q, &quiet, &quiet.nodes.items[i], "POST", "/api/v1/cluster", pr_slice_str(text));
+            cli_question_start(&q, &quiet, &quiet.nodes.items[i], "POST", "/api/v2/cluster", pr_slice_str(text));
             int rc = cli_question_wait(&q, &quiet);
             struct http_answer r = q.pending.answer;
-            bool lost = q.pending.rc == PR_ECLOSED || rc == CLI_TIMEOUT || (rc != CLI_OK && q.node->through);
-            bool elsewhere = rc != CLI_OK || r.status == 421 || r.status == 503 ||
+            bool lost = q.pending.rc == PR_ECLOSED || rc == CLI_TIMEOUT || r.status == 504 || (rc != CLI_OK && q.node->through);
+            bool elsewhere = rc != CLI_OK || r.status == 503 || r.status == 504 ||
                              (r.status == 404 && cli_now_ms() < deadline_ms && asks_to_join(a, what, t->name));
             int code = elsewhere                                                        ? CLI_UNAVAILABLE
                        : r.status / 100 == 2 || (unsure && is_written_down(a, what, t)) ? CLI_OK

@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "common/conf/load.h"
-#include "common/wire/version.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/client/cluster_view.h"
 
@@ -44,7 +43,7 @@ static int cmd_cluster_check_verdict(const struct pr_config *now, const struct c
     size_t i;
     json_t *m;
     /* Such schedulers know the others from the record, and leave it by themselves. */
-    if (now->cluster.stateful_set != NULL && cli_api_num(v->newest, "level") >= WIRE_LEVEL_PLACEMENT)
+    if (now->cluster.stateful_set != NULL)
         return CLI_OK;
     json_array_foreach(json_object_get(v->newest, "members"), i, m) {
         const char *name = cli_api_str(m, "name");

@@ -32,7 +32,7 @@ static const char *state_of(const struct cluster_view *v, const char *name)
 
 struct progress {
     uint64_t lag; /* log entries */
-    unsigned leads, groups, fetching, silent;
+    unsigned leads, fetching, silent;
 };
 
 static struct progress progress_of(const struct cluster_view *v, uint64_t id)
@@ -41,7 +41,6 @@ static struct progress progress_of(const struct cluster_view *v, uint64_t id)
     for (size_t s = 0; s < cli_cluster_view_shards(v); s++) {
         const json_t *shard = cli_cluster_view_shard(v, s), *m = cli_cluster_view_member(shard, id);
         p.leads += shard != NULL && cli_api_num(shard, "leader_id") == id;
-        p.groups += m != NULL;
         p.lag += cli_api_num(m, "lag");
         p.fetching += cli_api_bool(m, "fetching");
         p.silent += m != NULL && !cli_api_bool(m, "heard");
@@ -66,7 +65,6 @@ static void note_cell(const json_t *m, const struct progress *p, struct cli_tabl
 static void member_row(const struct cluster_view *v, const json_t *m, struct cli_table *t)
 {
     struct progress p = progress_of(v, cli_api_num(m, "id"));
-    bool counted = json_is_integer(json_object_get(m, "replicas")); /* earlier versions do not say it */
     cli_table_row(t);
     cli_table_cell(t, "%s", cli_api_str(m, "name"));
     cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(m, "id"));
@@ -74,7 +72,7 @@ static void member_row(const struct cluster_view *v, const json_t *m, struct cli
     cli_table_cell(t, "%s", state_of(v, cli_api_str(m, "name")));
     cli_table_cell(t, "%u", p.leads);
     cli_table_cell(t, "%llu", (unsigned long long)p.lag);
-    cli_table_cell(t, "%llu", (unsigned long long)(counted ? cli_api_num(m, "replicas") : p.groups));
+    cli_table_cell(t, "%llu", (unsigned long long)cli_api_num(m, "replicas"));
     cli_table_cell(
         t, "%s", json_is_integer(json_object_get(m, "free_bytes")) ? cli_size(cli_api_num(m, "free_bytes")).text : "-");
     cli_table_cell(t, "%s", cli_api_str(m, "zone")[0] == '\0' ? "-" : cli_api_str(m, "zone"));
@@ -230,7 +228,7 @@ int cli_cmd_cluster_status(struct cli *c)
     int code = cli_api_init(&a, c);
     if (code == CLI_OK && (c->output == CLI_TABLE || c->output == CLI_NAME || c->variant == CLI_CSV))
         code = cli_cluster_view_summary(&a, cli_has(c, CLI_HASH), &v);
-    else if (code == CLI_OK) /* the released JSON is the list of all nodes' own views */
+    else if (code == CLI_OK) /* the JSON is the list of all nodes' own views */
         code = cli_cluster_view_get(&a, cli_has(c, CLI_HASH), false, &v);
     if (code == CLI_OK) {
         print_view(c, &v, &out);

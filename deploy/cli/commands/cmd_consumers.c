@@ -78,5 +78,5 @@ int cli_cmd_consumers_move(struct cli *c)
     uint64_t ago_ms;
     bool ago = place[strspn(place, "0123456789.")] != '\0' && cli_parse_duration(place, &ago_ms);
     json_t *body = ago ? json_pack("{s:s,s:I}", "name", c->args[0], "ago_ms", (json_int_t)ago_ms) : json_pack("{s:s,s:s}", "name", c->args[0], "to", place);
-    return cli_post(c, "/api/v1/consumers", body, print_move);
+    return cli_post(c, "/api/v2/consumers", body, print_move);
 }

@@ -64,7 +64,7 @@ static int turn_page(struct walk *w, json_t *all)
     json_t *o = NULL, *e;
     size_t i;
     uint64_t page = w->backwards ? PAGE_BACKWARDS : PAGE;
-    pr_buf_printf(&path, "/api/v1/log%s?limit=%llu%s%s", w->backwards ? "/search" : "",
+    pr_buf_printf(&path, "/api/v2/log%s?limit=%llu%s%s", w->backwards ? "/search" : "",
                   (unsigned long long)(c->limit == 0 ? page : PR_MIN(c->limit - w->shown, page)), pr_buf_cstr(&w->place), pr_buf_cstr(&w->filter));
     int code = cli_api_one(&w->api, "GET", pr_buf_cstr(&path), NULL, &o);
     json_array_foreach(json_object_get(o, "events"), i, e) {

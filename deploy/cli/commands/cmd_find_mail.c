@@ -98,8 +98,6 @@ static int judge_mail(const struct cli *c, const json_t *answer)
     bool none = json_array_size(json_object_get(answer, "mail")) == 0;
     if (!cli_api_bool(answer, "on"))
         return cli_fail(CLI_NOTHING, "this search needs events.enabled; `msg find --recipient ADDRESS` works without");
-    if (!cli_api_bool(answer, "refusals"))
-        cli_note("refused mail is not recorded (events.refusals)");
     if (cli_api_bool(answer, "behind"))
         cli_note("the latest mail may be missing: see `postrider cluster status`");
     if (none)

@@ -32,8 +32,8 @@ static int list_for(struct api *a, const char *name, json_t **ret)
 
 static bool is_empty(const json_t *list) { return json_array_size(json_object_get(list, "silences")) == 0; }
 
-/* The scheduler with the back-off finds a domain's site itself, unless it is older than 0.6.0 or its lookup fails. Then
- * one with mail for the domain may know it. Whatever fails here is reported by the call that follows. */
+/* The scheduler with the back-off finds a domain's site itself, unless its lookup fails. Then one with mail for the
+ * domain may know it. Whatever fails here is reported by the call that follows. */
 static void destination_of(const struct cli *c, const char *name, struct pr_buf *out)
 {
     struct api a = {0};

@@ -16,7 +16,7 @@ static int call(const struct cli *c, json_t *body, json_t **ret)
     int code = cli_api_init(&a, c);
     cli_api_add_wishes(c, body);
     if (code == CLI_OK)
-        code = cli_api_call(&a, "POST", "/api/v1/join", body, ret);
+        code = cli_api_call(&a, "POST", "/api/v2/join", body, ret);
     json_decref(body);
     cli_api_fini(&a);
     return code;
@@ -76,7 +76,7 @@ int cli_cmd_join_token_create(struct cli *c)
 static int fetch(struct api *a, const struct cli *c, json_t **ret)
 {
     (void)c;
-    return cli_api_call(a, "GET", "/api/v1/join", NULL, ret);
+    return cli_api_call(a, "GET", "/api/v2/join", NULL, ret);
 }
 
 static const struct cli_column token_columns[] = {

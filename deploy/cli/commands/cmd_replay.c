@@ -113,7 +113,7 @@ static int replay_fetch(struct api *a, const struct cli *c, json_t **ret)
     struct replay r = {.groups = json_array(), .by_key = json_object()};
     struct pr_buf path = {0};
     uint64_t since_s = DAY_S;
-    pr_buf_printf(&path, "/api/v1/log?limit=%d&explain=true&event=deferred,bounced", PAGE);
+    pr_buf_printf(&path, "/api/v2/log?limit=%d&explain=true&event=deferred,bounced", PAGE);
     if (!cli_has(c, CLI_UNTIL)) /* a busy log would have no end */
         pr_buf_printf(&path, "&to=%llu", (unsigned long long)cli_wall_ms() / 1000 + 2);
     int code = cli_log_filter(c, &path);

@@ -10,7 +10,7 @@
 #include "deploy/cli/client/merged_list.h"
 #include "deploy/cli/client/request.h"
 
-#define KEYS_PATH "/api/v1/master-keys"
+#define KEYS_PATH "/api/v2/master-keys"
 #define COUNT_PATH KEYS_PATH "?count"
 
 enum { LOOK_MS = 500, STANDSTILL_MS = 90000, TELL_MS = 3000 };

@@ -216,7 +216,7 @@ int cli_cmd_stats(struct cli *c)
     struct pr_buf path = {0};
     bool draws = c->output == CLI_TABLE && c->variant != CLI_CSV && c->limit > 0 && c->limit <= SPARK_ROWS_MAX;
     const char *by = cli_has(c, CLI_BY) ? c->values[CLI_BY] : "provider";
-    int code = make_path(c, "/api/v1/stats", ROWS_MAX, &path);
+    int code = make_path(c, "/api/v2/stats", ROWS_MAX, &path);
     cli_http_parameter("group", strcmp(by, "none") == 0 ? NULL : by, &path);
     cli_http_parameter("sort", c->values[CLI_SORT_BY], &path);
     cli_http_parameter("step", draws && !cli_has(c, CLI_STEP) ? "auto" : c->values[CLI_STEP], &path);
@@ -253,7 +253,7 @@ static void print_refusals(const struct cli *c, const json_t *answer, struct pr_
 int cli_cmd_stats_refusals(struct cli *c)
 {
     struct pr_buf path = {0};
-    int code = make_path(c, "/api/v1/stats/refusals", ROWS_MAX, &path);
+    int code = make_path(c, "/api/v2/stats/refusals", ROWS_MAX, &path);
     if (code == CLI_OK)
         code = show(c, &path, "refusals", print_refusals);
     pr_buf_fini(&path);

@@ -119,18 +119,6 @@ static void upgrade_line(const json_t *nodes, struct pr_buf *out)
         pr_buf_printf(out, "upgrade: rollback_to has no effect, because the data is already too new for %s\n", cli_api_str(rollback, "to"));
 }
 
-static void defaults_line(const json_t *nodes, struct pr_buf *out)
-{
-    const char *release = "";
-    for (size_t i = 0; release[0] == '\0' && i < json_array_size(nodes); i++)
-        release = cli_api_str(json_array_get(nodes, i), "missing_written_for");
-    if (release[0] != '\0')
-        pr_buf_printf(out,
-                      "defaults: older than those that %s used with this data; to keep that release's, add "
-                      "`written_for: %s` (postrider config check lists the changes)\n",
-                      release, release);
-}
-
 static void pause_line(const json_t *list, struct pr_buf *out)
 {
     enum { NAMED_MAX = 5 };
@@ -188,7 +176,6 @@ static void print_status(const struct cli *c, const json_t *o, struct pr_buf *ou
     cli_table_end(&t, out);
     queue_line(o, reports.n, reports.led, out);
     upgrade_line(nodes, out);
-    defaults_line(nodes, out);
     if (cli_api_num(o, "restorable_ms") != 0)
         pr_buf_printf(out, "backup: restorable up to %s UTC\n", cli_time(cli_api_num(o, "restorable_ms")).text);
     else if (json_object_get(o, "restorable_ms") != NULL)

@@ -11,7 +11,7 @@ void cli_customer_path(enum cust_kind kind, const char *name, struct pr_buf *out
     struct pr_slice first = pr_slice_str(name);
     if (cust_has_label(kind))
         first = pr_slice_cut(first, '/', &label);
-    pr_buf_printf(out, "/api/v1/%ss/", pr_cust_kind_names[kind]);
+    pr_buf_printf(out, "/api/v2/%ss/", pr_cust_kind_names[kind]);
     pr_percent_encode(first, out);
     if (label.ptr != NULL)
         pr_buf_char(out, '/');
@@ -42,7 +42,7 @@ int cli_customers_send(struct customer_api *a, const char *method, const char *p
     char *text = body == NULL ? NULL : json_dumps(body, JSON_COMPACT);
     struct http_answer r;
     if (a->node.at == NULL)
-        a->node = cli_api_choose(&a->api, "/api/v1/tenants?limit=1");
+        a->node = cli_api_choose(&a->api, "/api/v2/tenants?limit=1");
     int code = cli_api_try(&a->api, &a->node, method, path, pr_slice_str(text), &r);
     pr_free(text);
     *ret = NULL;
@@ -55,15 +55,14 @@ int cli_customers_send(struct customer_api *a, const char *method, const char *p
     return code;
 }
 
-int cli_customers_delete(struct customer_api *a, enum cust_kind kind, const char *name, const char *query, json_t **ret,
-                         json_t **reterr)
+int cli_customers_delete(struct customer_api *a, enum cust_kind kind, const char *name, const char *query, json_t **ret)
 {
     struct pr_buf path = {0};
     cli_customer_path(kind, name, &path);
     pr_buf_printf(&path, "?%s", query);
     cli_http_parameter("tenant", a->claimant, &path);
     cli_http_parameter("reason", a->reason, &path);
-    int code = cli_customers_send(a, "DELETE", pr_buf_cstr(&path), NULL, ret, reterr);
+    int code = cli_customers_send(a, "DELETE", pr_buf_cstr(&path), NULL, ret, NULL);
     pr_buf_fini(&path);
     return code;
 }
@@ -78,7 +77,7 @@ int cli_customers_list(struct customer_api *a, enum cust_kind kind, struct custo
     pr_buf_printf(&plural, "%ss", pr_cust_kind_names[kind]);
     for (f->more = true; code == CLI_OK && f->more && left > 0;) {
         pr_buf_clear(&path);
-        pr_buf_printf(&path, "/api/v1/%s?limit=%u", pr_buf_cstr(&plural), (unsigned)PR_MIN(left, (uint64_t)PAGE_MAX));
+        pr_buf_printf(&path, "/api/v2/%s?limit=%u", pr_buf_cstr(&plural), (unsigned)PR_MIN(left, (uint64_t)PAGE_MAX));
         cli_http_parameter("tenant", f->tenant, &path);
         cli_http_parameter("state", f->state, &path);
         cli_http_parameter("prefix", f->prefix, &path);

@@ -26,8 +26,8 @@ void cli_customer_title(enum cust_kind kind, const json_t *object, struct pr_buf
  * 409 goes there and is not printed. */
 int cli_customers_send(struct customer_api *a, const char *method, const char *path, json_t *body, json_t **ret,
                        json_t **reterr);
-int cli_customers_delete(struct customer_api *a, enum cust_kind kind, const char *name, const char *query, json_t **ret,
-                         json_t **reterr);
+int cli_customers_delete(struct customer_api *a, enum cust_kind kind, const char *name, const char *query,
+                         json_t **ret);
 
 struct customer_filter {
     const char *tenant, *prefix, *state, *applied_by; /* NULL: any */

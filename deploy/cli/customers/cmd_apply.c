@@ -45,12 +45,6 @@ static int put(struct apply *a, const struct apply_request *r, bool dry_run, jso
     (void)json_object_set_new(r->body, "take_over", json_boolean(cli_has(a->c, CLI_TAKE_OVER)));
     (void)json_object_set_new(r->body, "move", json_true());
     int code = cli_customers_send(&a->to, "PUT", pr_buf_cstr(&path), r->body, ret, &error);
-    if (strcmp(cli_api_str(error, "field"), "move") == 0) { /* 0.3.0 does not know it */
-        json_decref(error);
-        error = NULL;
-        (void)json_object_del(r->body, "move");
-        code = cli_customers_send(&a->to, "PUT", pr_buf_cstr(&path), r->body, ret, &error);
-    }
     if (error != NULL)
         cli_apply_file_blame(&a->file, r, cli_api_str(error, "field"), cli_api_str(error, "message"));
     json_decref(error);
@@ -144,23 +138,11 @@ static int plan_strangers(struct apply *a, enum cust_kind kind, const char *tena
     return code;
 }
 
-/* Schedulers before 0.6.0 have no templates. */
-static enum cust_kind count_kinds(struct apply *a)
-{
-    json_t *page = NULL, *error = NULL;
-    (void)cli_customers_send(&a->to, "GET", "/api/v1/templates?limit=1", NULL, &page, &error);
-    enum cust_kind n = error != NULL ? CUST_TEMPLATE : CUST_KIND_NR;
-    json_decref(page);
-    json_decref(error);
-    return n;
-}
-
 static int plan_deletions(struct apply *a)
 {
     json_t *tenants = json_array();
     int code = plan_leavers(a, CUST_TENANT, tenants);
-    enum cust_kind end = code == CLI_OK ? count_kinds(a) : CUST_DOMAIN;
-    for (enum cust_kind kind = CUST_DOMAIN; code == CLI_OK && kind < end; kind++) {
+    for (enum cust_kind kind = CUST_DOMAIN; code == CLI_OK && kind < CUST_KIND_NR; kind++) {
         code = plan_leavers(a, kind, a->deletions);
         for (size_t i = 0; code == CLI_OK && i < json_array_size(tenants); i++)
             code = plan_strangers(a, kind, cli_api_str(json_array_get(tenants, i), "name"), true);
@@ -228,12 +210,12 @@ static int carry_out(struct apply *a, const struct apply_request *r)
     return code == CLI_OK ? report(a, r->changes) : code;
 }
 
-static int send_deletion(struct apply *a, const json_t *change, json_t **reterr)
+static int send_deletion(struct apply *a, const json_t *change)
 {
     size_t kind = pr_name_index(pr_slice_str(cli_api_str(change, "kind")), pr_cust_kind_names, CUST_KIND_NR);
     json_t *answer = NULL;
     int code = cli_customers_delete(&a->to, (enum cust_kind)kind, cli_api_str(change, "name"),
-                                    kind == CUST_TENANT ? "cascade=true" : "dry_run=false", &answer, reterr);
+                                    kind == CUST_TENANT ? "cascade=true" : "dry_run=false", &answer);
     json_decref(answer);
     return code;
 }
@@ -242,22 +224,15 @@ static int send_deletion(struct apply *a, const json_t *change, json_t **reterr)
 static int delete_one(struct apply *a, json_t *change)
 {
     const char *kind = cli_api_str(change, "kind"), *name = cli_api_str(change, "name");
-    json_t *error = NULL, *with_tenant = json_object_getn(a->leaving, name, strcspn(name, "/"));
+    json_t *with_tenant = json_object_getn(a->leaving, name, strcspn(name, "/"));
     if (strcmp(kind, "credential") == 0 && json_array_append(with_tenant, change) == 0)
         return CLI_OK;
     json_t *one = strcmp(kind, "tenant") == 0 ? json_incref(with_tenant) : json_array();
     (void)json_array_append(one, change);
     a->to.claimant = json_string_value(json_object_get(change, "tenant"));
-    int code = cli_has(a->c, CLI_DRY_RUN) ? CLI_OK : send_deletion(a, change, &error);
-    if (strcmp(cli_api_str(error, "code"), "unknown_parameter") == 0) { /* 0.3.0 takes no tenant */
-        a->to.claimant = NULL;
-        code = send_deletion(a, change, NULL);
-    } else if (error != NULL) {
-        (void)cli_fail(code, "%s", cli_api_str(error, "message"));
-    }
+    int code = cli_has(a->c, CLI_DRY_RUN) ? CLI_OK : send_deletion(a, change);
     if (code == CLI_OK)
         code = report(a, one);
-    json_decref(error);
     json_decref(one);
     return code;
 }

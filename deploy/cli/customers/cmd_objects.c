@@ -175,7 +175,7 @@ static int add(struct act *a)
         !set_by_option(a, CLI_WEBHOOK, "webhooks", json_pack("[{s:s}]", "url", values[CLI_WEBHOOK])))
         return cli_fail(CLI_USAGE, "the value of an option is not UTF-8");
     pr_buf_clear(&a->path);
-    pr_buf_printf(&a->path, "/api/v1/%ss", pr_cust_kind_names[a->kind]);
+    pr_buf_printf(&a->path, "/api/v2/%ss", pr_cust_kind_names[a->kind]);
     int code = add_settings(a);
     return code == CLI_OK ? send_body(a, "POST") : code;
 }
@@ -252,7 +252,7 @@ static int send_deletion(struct act *a, bool real, json_t **ret)
         pr_buf_str(&query, "&mail=");
         pr_percent_encode(pr_slice_str(a->c->values[CLI_MAIL]), &query);
     }
-    int code = cli_customers_delete(&a->to, a->kind, pr_buf_cstr(&a->name), pr_buf_cstr(&query), ret, NULL);
+    int code = cli_customers_delete(&a->to, a->kind, pr_buf_cstr(&a->name), pr_buf_cstr(&query), ret);
     pr_buf_fini(&query);
     return code;
 }

@@ -26,7 +26,7 @@
      "Enables its dialect, and adds the tenant NAME (default KIND) with --domain, a transactional credential and a\n"
      "bulk one. Both have full rights, so the application keeps its own unsubscribe links. "
      "Customers need `tenant add`.\n"
-     "With customers.own_tenants_shared, your applications share one suppression list and may share a domain.\n"
+     "Your applications share one suppression list and may share a domain.\n"
      "If there is no configuration yet, it first runs `init --service --yes` with the other options. Otherwise\n"
      "Postrider must be running, and only --tls-cert, --tls-key and --http-api count, if the HTTP API is off.\n"},
     {"tenant", "list", "[PREFIX]", 0, 1, TAKES(LISTING, CLI_STATE), CLI_CUSTOMERS, cli_cmd_customer_list,
@@ -48,7 +48,7 @@
      "delete a tenant and its data",
      "Its queued mail, events, statistics and suppressions are removed in the background; then the "
      "name can be used again.\n"
-     "Without --mail the mail bounces if customers.purge_deleted is at_once; otherwise mail and data stay.\n"
+     "Without --mail, the mail bounces.\n"
      "--dry-run counts the mail. A tenant that is also in the configuration keeps its mail and data.\n"
      "Exit code 4: it still has domains, credentials, webhooks or templates, and --cascade is not given.\n"},
     {"domain", "list", "[PREFIX]", 0, 1, TAKES(OF_TENANT), CLI_CUSTOMERS, cli_cmd_customer_list,

@@ -35,11 +35,11 @@ void cli_warn_of_tenant_conflicts(struct api *a, const struct pr_config *next)
     size_t i;
     bool quiet = a->quiet;
     a->quiet = true;
-    int code = cli_api_pages(a, "/api/v1/tenants?limit=1000", "tenants", SIZE_MAX, &all);
+    int code = cli_api_pages(a, "/api/v2/tenants?limit=1000", "tenants", SIZE_MAX, &all);
     json_array_foreach (json_object_get(all, "tenants"), i, tenant)
         if (!cli_api_bool(tenant, "read_only"))
             check_tenant(next, tenant);
-    if (code != CLI_OK && code != CLI_NOTHING) /* a scheduler before 0.3.0 answers 404 */
+    if (code != CLI_OK)
         cli_note("the stored tenants could not be checked against this configuration");
     json_decref(all);
     a->quiet = quiet;

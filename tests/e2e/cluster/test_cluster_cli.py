@@ -8,7 +8,6 @@ from types import SimpleNamespace
 
 import pytest
 
-from harness.box import VERSION
 from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.load import Load
@@ -199,7 +198,7 @@ def imitated(handler, tmp_path, size=1):
         nodes.append({"name": f"queue-{i + 1}", "address": f"ipc://{tmp_path}/bus{i}", "admin": f"127.0.0.1:{s.server_port}"})
     config = tmp_path / "postrider.yaml"
     cluster = {"node": "queue-1", "nodes": nodes}
-    config.write_text(json.dumps({"written_for": VERSION, "hostname": "queue-1.example.com", "cluster": cluster}))
+    config.write_text(json.dumps({"hostname": "queue-1.example.com", "cluster": cluster}))
     try:
         yield Cli(SimpleNamespace(dir=str(tmp_path), config_path=str(config)))
     finally:
@@ -256,16 +255,16 @@ class Hundred(Forgetful):
     """A seed that answers for a hundred members. Shard 100 is retired, and a replica of shard 201 moves."""
 
     def do_GET(self):
-        if self.path.startswith("/api/v2/"):  # as 0.3.0, so the command merges the views itself
-            return self.reply(404, {"error": {"code": "not_found", "message": "no such path"}})
+        merged = self.path.startswith("/api/v2/")
         node = self.path.partition("node=")[2] or "queue-1"
         members = [{"id": i, "name": f"queue-{i}", "replicas": 7} for i in range(1, 101)]
         shards = []
         for n in (n for n in range(202) if n != 100):
             leader = f"queue-{n % 100 + 1}"
-            shards.append({"shard": n, "leader": leader, "leader_id": n % 100 + 1, "leads": leader == node, "moving": n == 201,
+            shards.append({"shard": n, "leader": leader, "leader_id": n % 100 + 1, "leads": merged or leader == node, "moving": n == 201,
                            "replicas": [{"name": "queue-9", "state": "adding" if n == 201 else "current"}]})
-        self.reply(200, {"node": node, "revision": 1, "ready": True, "placed": True, "copies": 3, "members": members, "shards": shards})
+        whose = {"nodes": [{"node": m["name"], "ready": True} for m in members]} if merged else {"node": node, "ready": True}
+        self.reply(200, {**whose, "revision": 1, "placed": True, "copies": 3, "members": members, "shards": shards})
 
 
 def test_a_hundred_nodes_through_one(tmp_path, monkeypatch):
@@ -275,3 +274,4 @@ def test_a_hundred_nodes_through_one(tmp_path, monkeypatch):
         assert len(re.findall(r" voter +ready ", out)) == 100 and "201 shards on 100 nodes, queue.copies 3; 1 moving" in out, out
         assert re.findall(r"^ *(\d+) +queue-", out, re.M) == ["201"] and "queue-9 (adding)" in out, out
         assert len(re.findall(r"^ *\d+ +queue-", cli.ok("cluster", "status", "-o", "wide"), re.M)) == 201
+        assert [view["node"] for view in cli.json("cluster", "status")] == [f"queue-{i}" for i in range(1, 101)]

@@ -17,7 +17,7 @@ from harness.wait import wait_until
 WEB = f"127.0.0.1:{free_port()}"
 CONFIG = {"events": {"enabled": True}, "queue": {"shards": 3, "retry": ["1h"], "delay_warning": "0s"}}
 EVIL = "550 5.1.1 <img src=x onerror=alert(1)> no such user"
-SEARCH = "/api/v1/log/search"
+SEARCH = "/api/v2/log/search"
 
 
 def content(name, campaign="winter"):

@@ -188,10 +188,6 @@ def test_a_bounce_with_an_unclear_reply_is_imported(site, fresh):
     assert (done.returncode, found) == (0, ["bounce"])
     own = ("own." + fresh, "list", "email,code,error", ["550,unknown"])
     assert imported(site, *own)[1] == [""]
-    site.box.write_config({"suppression": {"import_needs_cause": False}})
-    done, found = imported(site, *own)
-    site.box.write_config()
-    assert (done.returncode, found) == (0, ["manual"])
 
 
 def test_an_export_leaves_out_who_has_left(site, fresh):

@@ -9,8 +9,8 @@
 
 static void add_node(struct cluster_view *v, const char *name, const char *cluster, int applied)
 {
-    json_t *answer = json_pack("{s:s, s:s, s:[{s:i, s:i}]}", "node", name, "cluster", cluster, "shards", "shard", 0,
-                               "applied", applied);
+    json_t *answer = json_pack("{s:s, s:s, s:[{s:i, s:b, s:i}]}", "node", name, "cluster", cluster, "shards", "shard",
+                               0, "local", true, "applied", applied);
     assert_int_equal(json_array_append_new(v->answers, answer), 0);
 }
 

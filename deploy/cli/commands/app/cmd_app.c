@@ -111,7 +111,7 @@ static int configure(struct app *a)
     int code = port_of(a) == 0 ? open_port(a) : CLI_OK;
     if (code == CLI_OK && a->kind->dialect != NULL)
         code = extend(a, "ingress.dialects", &config->ingress.dialects, a->kind->dialect);
-    if (code == CLI_OK && (a->own_domain || config->customers.own_tenants_shared))
+    if (code == CLI_OK)
         code = extend(a, "customers.own_tenants", &config->customers.own_tenants, a->name);
     if (code == CLI_OK && !a->first)
         code = run_step(*a->c, cli_cmd_config_apply);
@@ -151,8 +151,7 @@ static int find_holder(struct app *a)
     a->shared_domain = pr_own_tenants_have(pr_conf_own_tenants(a->to.api.config), pr_slice_str(holder));
     a->verified = a->shared_domain && strcmp(cli_api_str(domain, "state"), "pending") != 0;
     if (holder[0] != '\0' && !a->shared_domain)
-        cli_note("the tenant %s has this domain. If that is your own application, list it in customers.own_tenants, "
-                 "with customers.own_tenants_shared: true",
+        cli_note("the tenant %s has this domain. If that is your own application, list it in customers.own_tenants",
                  holder);
     if (error != NULL) /* nobody has it */
         code = CLI_OK;
@@ -224,8 +223,6 @@ static int print(struct app *a)
     for (size_t i = 0; i < json_array_size(credentials); i++)
         (void)json_object_set(values, cli_api_str(json_array_get(credentials, i), "label"),
                               json_object_get(json_array_get(credentials, i), "secret"));
-    (void)json_object_set(values, "mostly_bulk",
-                          json_object_get(values, config->ingress.detect_list_mail ? "transactional" : "bulk"));
     pr_buf_char(&lines, '\n');
     (void)!pr_mail_substitute(pr_slice_str(a->kind->lines), false, UINT16_MAX, value_of, values, &lines, &missing);
     (void)json_object_set_new(a->tenant, "lines", json_string(pr_buf_cstr(&lines) + 1));
@@ -234,10 +231,6 @@ static int print(struct app *a)
         code = cli_print(&lines);
     if (proxied)
         cli_note("ingress.http has no certificate, so these lines are for a proxy with TLS on port 443");
-    if (!config->ingress.detect_list_mail)
-        cli_note("newsletters with the transactional credential ignore unsubscribes: set ingress.detect_list_mail");
-    if (!config->customers.own_tenants_shared)
-        cli_note("unsubscribes from your other mail do not apply to it: see customers.own_tenants_shared");
     if (!a->own_domain && !a->verified)
         cli_note("publish the DNS records %s, and run: postrider domain verify %s",
                  a->shared_domain ? "that `postrider domain show` prints" : "above", a->domain.ptr);

@@ -1,5 +1,4 @@
-/* kinds.inc - KIND(name, dialect, the lines to paste). Without a dialect the application sends by SMTP.
- * {{mostly_bulk}} is the transactional credential if list mail is detected, and otherwise the bulk one. */
+/* kinds.inc - KIND(name, dialect, the lines to paste). Without a dialect the application sends by SMTP. */
 KIND("ghost", "mailgun",
      "In config.production.json:\n"
      "  \"mail\": {\"transport\": \"mailgun\", \"from\": \"noreply@{{domain}}\", \"options\": {\"url\": \"{{url}}\",\n"
@@ -9,7 +8,7 @@ KIND("ghost", "mailgun",
 KIND("listmonk", NULL,
      "In Settings, SMTP:\n"
      "  Host: {{host}}\n  Port: {{port}}\n  TLS: STARTTLS\n  Auth protocol: PLAIN\n"
-     "  Username: {{tenant}}\n  Password: {{mostly_bulk}}\n")
+     "  Username: {{tenant}}\n  Password: {{transactional}}\n")
 KIND("discourse", NULL,
      "In containers/app.yml, below env:\n"
      "  DISCOURSE_SMTP_ADDRESS: {{host}}\n  DISCOURSE_SMTP_PORT: {{port}}\n"

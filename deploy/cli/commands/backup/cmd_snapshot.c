@@ -23,7 +23,7 @@ static int prepare(const char *dir)
 static void mention_master_key(const struct save *s)
 {
     unsigned status;
-    json_t *o = cli_api_glance(&s->api, &s->from, "/api/v1/master-keys", &status);
+    json_t *o = cli_api_glance(&s->api, &s->from, "/api/v2/master-keys", &status);
     const json_t *key = cli_api_find(json_object_get(o, "keys"), "state", "current");
     if (key != NULL)
         cli_note("a restore also needs the master key %s, which is not in the backup%s", cli_api_str(key, "id"),

@@ -11,13 +11,13 @@ static size_t leads(const json_t *answer)
     return n;
 }
 
-/* NULL: that node has none. Earlier versions have all, and do not say so. */
+/* NULL: that node has none. */
 static const json_t *replica_in(const json_t *answer, uint32_t shard)
 {
     size_t i;
     json_t *s;
     json_array_foreach (json_object_get(answer, "shards"), i, s)
-        if (cli_api_num(s, "shard") == shard && !json_is_false(json_object_get(s, "local")))
+        if (cli_api_num(s, "shard") == shard && cli_api_bool(s, "local"))
             return cli_api_num(s, "applied") > 0 ? s : NULL;
     return NULL;
 }

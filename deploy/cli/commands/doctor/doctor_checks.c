@@ -300,7 +300,7 @@ static void check_senders(struct doctor *d, const char *sound_domain)
     bool quiet = d->api.quiet;
     d->api.quiet = true; /* check_schedulers and check_listener have said it if they do not run */
     int code = cli_api_call(&d->api, "GET", "/api/v2/sender-faults", NULL, &o);
-    if (code != CLI_OK) /* or it is of an older version */
+    if (code != CLI_OK)
         code = cli_api_call_node(&d->api, &here, "GET", "/api/v2/sender-faults", NULL, &o);
     d->api.quiet = quiet;
     const json_t *list = json_object_get(o, "faults");

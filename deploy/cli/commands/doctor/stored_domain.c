@@ -15,7 +15,7 @@ static bool is_pending(const json_t *domain) { return strcmp(cli_api_str(domain,
 static json_t *stored(struct doctor *d, const char *plural, struct pr_slice name, struct pr_arena *arena)
 {
     json_t *o = NULL;
-    const char *path = pr_arena_printf(arena, "/api/v1/%s/%.*s", plural, PR_SLICE_ARG(name));
+    const char *path = pr_arena_printf(arena, "/api/v2/%s/%.*s", plural, PR_SLICE_ARG(name));
     if (cli_api_one(&d->api, "GET", path, NULL, &o) == CLI_OK && !cli_api_bool(o, "read_only"))
         return o;
     json_decref(o);

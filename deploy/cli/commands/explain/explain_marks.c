@@ -73,7 +73,7 @@ struct mail_suppress_query cli_explain_query(const struct cli *c, const struct p
     return (struct mail_suppress_query){.address = address,
                                         .tenant = !at_rcpt && cli_has(c, CLI_TENANT) ? pr_slice_str(c->values[CLI_TENANT]) : m.marks.of[MAIL_MARK_TENANT],
                                         .class_ = (may & 1u << MAIL_MARK_CLASS) != 0 ? MAIL_CLASS_TRANSACTIONAL : m.class_,
-                                        .individual = at_rcpt && config->ingress.detect_list_mail && m.may_bypass,
+                                        .individual = at_rcpt && m.may_bypass,
                                         .own = pr_conf_own_tenants(config),
                                         .tenant_open = (may & 1u << MAIL_MARK_TENANT) != 0};
 }

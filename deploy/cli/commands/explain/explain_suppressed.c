@@ -29,7 +29,7 @@ bool cli_explain_suppressed(struct pr_config *config, const struct mail_suppress
     struct pr_buf address = {0}, path = {0};
     json_t *all = NULL;
     pr_buf_add(&address, q->address);
-    pr_buf_str(&path, "/api/v1/suppressions?limit=1000");
+    pr_buf_str(&path, "/api/v2/suppressions?limit=1000");
     cli_http_parameter("address", pr_buf_cstr(&address), &path);
     bool answered = cli_api_pages(&a, pr_buf_cstr(&path), "suppressions", SIZE_MAX, &all) == CLI_OK;
     *ret = first_that_stops(json_object_get(all, "suppressions"), q, &rules);

@@ -64,7 +64,7 @@ static struct cust_tenant ask_stored(struct pr_config *config, struct pr_slice t
     struct cust_tenant t = {0};
     struct pr_buf path = {0};
     json_t *o = NULL;
-    pr_buf_str(&path, "/api/v1/tenants/");
+    pr_buf_str(&path, "/api/v2/tenants/");
     pr_percent_encode(tenant, &path);
     if (tenant.len > 0 && !pr_slice_eq_str(tenant, "default") && cli_api_one(&a, "GET", pr_buf_cstr(&path), NULL, &o) == CLI_OK) {
         t.connections = (unsigned)cli_api_num(o, "connections");

@@ -627,8 +627,7 @@ static void say_suppressed(struct way *w, const char *address)
     bool report = from != NULL && (from[0] == '\0' || strcmp(from, "<>") == 0);
     if (report || !pr_conf_suppression_on(w->config) || !cli_explain_suppressed(w->config, &q, &cause) || cause == MAIL_CAUSE_NR)
         return;
-    bool partly =
-        w->config->ingress.detect_list_mail && pr_mail_cause_is_opt_out(cause) && q.class_ == MAIL_CLASS_NORMAL;
+    bool partly = pr_mail_cause_is_opt_out(cause) && q.class_ == MAIL_CLASS_NORMAL;
     fact(w, "suppressed", NULL, "%s gets no such mail from our clients. %s%s", address, pr_mail_cause_text(cause),
          partly ? ". Mail that names no class may still arrive, unless it is list mail" : "");
     w->code = PR_MAX(w->code, CLI_REFUSED);

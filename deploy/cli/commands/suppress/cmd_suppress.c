@@ -12,7 +12,7 @@
 #include "deploy/cli/client/request.h"
 #include "deploy/cli/commands/suppress/address_list.h"
 
-#define PATH "/api/v1/suppressions"
+#define PATH "/api/v2/suppressions"
 
 enum { PAGE = 5000, BATCH = 5000, BATCH_BYTES = 400 * 1024, BAD_LINES_SHOWN = 20, FILE_MAX = 1 << 30 };
 enum { ROWS_LOOKED_AT = 1000 }; /* for the traces of a wrong import */
@@ -243,7 +243,7 @@ struct import {
     const struct cli *c;
     struct pr_slice text;
     bool quiet;
-    uint64_t causes[MAIL_CAUSE_NR], harmless, unexplained, assumed;
+    uint64_t causes[MAIL_CAUSE_NR], harmless, unexplained;
     uint64_t active, explained, overruled; /* rows, by what the file says of them */
     size_t first_unexplained;              /* its line */
     bool first_is_unclear;
@@ -251,7 +251,7 @@ struct import {
 };
 
 /* MAIL_CAUSE_NR: the row is not imported. */
-static enum mail_cause cause_of(struct import *i, const struct cli_address_list *l, bool may_assume)
+static enum mail_cause cause_of(struct import *i, const struct cli_address_list *l)
 {
     enum mail_cause given = pr_mail_cause_named(pr_slice_str(i->c->values[CLI_CAUSE]));
     if (l->of[CLI_COLUMN_CAUSE].len > 0)
@@ -268,10 +268,6 @@ static enum mail_cause cause_of(struct import *i, const struct cli_address_list 
     }
     if (l->says.cause != MAIL_CAUSE_NR)
         return l->says.cause;
-    if (may_assume) {
-        i->assumed++;
-        return MAIL_CAUSE_MANUAL;
-    }
     if (i->unexplained++ == 0) {
         i->first_unexplained = l->line;
         i->first_is_unclear = l->says.unclear;
@@ -299,7 +295,7 @@ static int send_rows(struct import *i, struct changing *x, bool removes, size_t 
                 cli_note("%s:%zu: %s", l.file, l.line, l.fault);
             continue;
         }
-        enum mail_cause cause = cause_of(i, &l, !x->api.config->suppression.import_needs_cause);
+        enum mail_cause cause = cause_of(i, &l);
         if (cause != MAIL_CAUSE_NR)
             i->causes[cause]++;
         else if (!removes || !(l.says.harmless || l.says.active))
@@ -378,14 +374,10 @@ static void advise(const struct import *i)
         cli_note("included as you asked: %llu (they look like active readers, soft bounces or blocks)",
                  (unsigned long long)i->overruled);
     } else if (i->active > 0 && i->explained > 0) {
-        cli_note("%s mixes active readers (%llu) with people who have left. %s", file, (unsigned long long)i->active,
-                 i->assumed > 0 ? "Rows without a cause count as manual, which stops all their mail. To correct that, "
-                                  "set suppression.import_needs_cause: true and add --replace manual"
-                                : "Only those who have left are imported");
-    } else if (i->assumed + i->unexplained > 0) {
-        if (i->assumed > 0)
-            cli_note("rows without a cause count as manual. To correct that, add --cause CAUSE --replace manual");
-        else if (i->first_is_unclear)
+        cli_note("%s mixes active readers (%llu) with people who have left. Only those who have left are imported",
+                 file, (unsigned long long)i->active);
+    } else if (i->unexplained > 0) {
+        if (i->first_is_unclear)
             cli_note("%s:%zu: the reply does not show whether the address is dead. If it is, add --cause bounce", file,
                      i->first_unexplained);
         else
