@@ -261,7 +261,6 @@ void pr_customer_book_tick(struct customer_book *b, pr_mono now)
 
 /* ---- what goes out ---- */
 
-/* Nodes without objects may be too old to understand the question. */
 static void send_questions(struct customer_book *b, struct pr_list *questions, uint32_t node, pr_mono now)
 {
     struct wire_customer items[WIRE_CUSTOMERS_MAX];

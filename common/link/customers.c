@@ -4,7 +4,6 @@
 #include "common/conf/shares.h"
 #include "common/link/customer_book.h"
 #include "common/sys/clock.h"
-#include "common/wire/version.h"
 
 _Static_assert((int)PR_LINKS_MAX <= (int)CUSTOMER_NODES_MAX, "the book knows a node by the index of its link");
 
@@ -76,14 +75,11 @@ bool pr_customers_has_several_tenants(const struct pr_customers *c)
 
 void pr_customers_flush(struct pr_customers *c, pr_mono now) { pr_customer_book_flush(c->book, now); }
 
-/* While a node of an earlier version is a member, the cluster can have no objects. */
 void pr_customers_state(struct pr_customers *c, const struct pr_link *l, const struct wire_customers_state *state,
                         pr_mono heard)
 {
-    static const struct wire_customers_state none = {.usable = true};
     if (c != NULL)
-        pr_customer_nodes_hear(pr_customer_book_nodes(c->book), l->node, l->boot_id,
-                               l->level < WIRE_LEVEL_CUSTOMERS ? &none : state, heard);
+        pr_customer_nodes_hear(pr_customer_book_nodes(c->book), l->node, l->boot_id, state, heard);
 }
 
 void pr_customers_require(struct pr_customers *c, uint64_t revision, pr_mono now)

@@ -4,7 +4,6 @@
 
 #include "common/base/alloc.h"
 #include "common/link/customers_lane.h"
-#include "common/wire/version.h"
 
 enum { ASK_ROLE_MS = 1000 };
 
@@ -101,8 +100,8 @@ bool pr_link_idle_begins(struct pr_link *l, pr_mono now)
 {
     struct node_news n;
     bool plain = l->up && l->bulk_up && !l->broken && !l->detour.taken && !l->detour.scouting;
-    if (l->set->lane == 0 || l->set->n < 2 || !plain || l->level < WIRE_LEVEL_IDLE ||
-        pr_mono_since(now, l->idle.used) < WIRE_IDLE_AFTER_MS || !news_of(l, now, &n) || !role_agrees(l, now))
+    if (l->set->lane == 0 || l->set->n < 2 || !plain || pr_mono_since(now, l->idle.used) < WIRE_IDLE_AFTER_MS ||
+        !news_of(l, now, &n) || !role_agrees(l, now))
         return false;
     l->idle.is = true;
     l->idle.first_ups = n.ups;

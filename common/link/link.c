@@ -66,12 +66,11 @@ bool pr_link_send_shared(struct pr_link *l, bool bulk, const struct wire_msg *m,
     return count_sent(l, bulk, m, bus != NULL && pr_bus_send_shared(bus, PR_SLICE_LIT(""), header, payload) == 0);
 }
 
-/* A long list of sources goes only to a node that is known to take it, and only now and then while it stays the same.
- */
+/* A long list of sources goes only on bulk, and only now and then while it stays the same. */
 static void shorten_sources(struct pr_link *l, struct wire_hello *h, pr_mono now)
 {
     uint64_t digest = h->sources_digest;
-    if (h->n_sources <= WIRE_SOURCES_OLD_MAX || !h->bulk || l->level < WIRE_LEVEL_CUSTOMERS) {
+    if (h->n_sources <= WIRE_SOURCES_OLD_MAX || !h->bulk) {
         h->n_sources = PR_MIN(h->n_sources, (size_t)WIRE_SOURCES_OLD_MAX);
         h->sources_digest = l->sources_told = 0;
     } else if (l->bulk_up && l->sources_told == digest && now.ms < l->next_sources.ms) {
@@ -172,7 +171,6 @@ static void go_up(struct pr_link *l, const struct wire_hello_ok *h, pr_mono now)
     bool restarted = l->boot_id != 0 && l->boot_id != h->boot_id;
     set_up(l, true);
     l->boot_id = h->boot_id;
-    l->level = h->feature_level;
     l->received = h->frames;
     l->ups++;
     l->answered = 0;
@@ -195,12 +193,27 @@ static void refuse_version(struct pr_link *l, const struct wire_hello_ok *h, pr_
         go_down(l, PR_LINK_VERSION);
 }
 
+static void refuse_level(struct pr_link *l)
+{
+    char subject[PR_PROBLEM_SUBJECT_MAX];
+    (void)snprintf(subject, sizeof subject, "old scheduler %s", l->name);
+    pr_problem(l->set->log, PR_PROBLEM_LINK_DOWN, pr_slice_str(subject), WIRE_TOO_OLD_MS,
+               "The scheduler %s " WIRE_TOO_OLD, l->name);
+    if (l->up)
+        go_down(l, PR_LINK_VERSION);
+}
+
 /* On control only, which keeps the reports about shards and the answers in order. */
 static void on_hello_ok(struct pr_link *l, const struct wire_hello_ok *h, pr_mono now)
 {
     const struct pr_links *s = l->set;
     if (!pr_wire_version_supported(h->version)) {
         refuse_version(l, h, now);
+        return;
+    }
+    l->too_old = h->feature_level < WIRE_LEVEL_OLDEST;
+    if (l->too_old) {
+        refuse_level(l);
         return;
     }
     if (l->up && h->boot_id != l->boot_id) { /* it knows nothing of the old session, so the sockets may stay */
@@ -220,11 +233,7 @@ static void on_hello_ok(struct pr_link *l, const struct wire_hello_ok *h, pr_mon
         pr_link_lose(l, PR_LINK_FRAMES_LOST);
         return;
     }
-    pr_wire_detour_node(&l->detour, h->boot_id, h->feature_level);
-    l->level = h->feature_level;
-    l->counts_rates = h->counts_rates;
-    l->holds = h->holds;
-    l->keeps_notes = h->keeps_notes;
+    pr_wire_detour_node(&l->detour, h->boot_id);
     pr_customers_state(s->customers, l, &h->customers, now);
     pr_link_idle_heard(l, h, now);
     s->role->shards(s->data, l, h);
@@ -273,6 +282,8 @@ static bool dispatch(struct pr_link *l, const struct pr_bus *bus, const struct w
         (bulk ? on_bulk_hello_ok : on_hello_ok)(l, &m->hello_ok, now);
         return false;
     }
+    if (l->too_old)
+        return false;
     l->received += !bulk;
     pr_link_idle_used(l, now);
     if (m->type == WIRE_CUSTOMERS) {

@@ -47,8 +47,6 @@ struct pr_link {
     char *name, *address, *bulk_address;
     unsigned session;
     bool up, bulk_up;
-    uint32_t level; /* the node's feature level; the next three say what it understands */
-    bool counts_rates, holds, keeps_notes;
     uint64_t answered; /* as in struct wire_heartbeat */
     /* private */
     struct pr_bus *control, *bulk, *scout;
@@ -61,6 +59,7 @@ struct pr_link {
     bool bulk_used; /* since the last heartbeat */
     unsigned ups;   /* how often it has come up */
     bool unlisted;  /* no longer in the configuration or the roster: no sockets */
+    bool too_old;   /* the node is refused; it does not know that, and goes on sending */
     bool broken;    /* the tick opens new sockets, because of `loss` */
     enum pr_link_loss loss;
     uint64_t boot_id;        /* of the node; 0: not known yet */

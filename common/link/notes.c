@@ -17,13 +17,10 @@ static uint32_t on_shard(void *data, struct pr_slice key)
     return shards == 0 ? UINT32_MAX : pr_wire_gate_shard(key, shards);
 }
 
-static enum pr_note_leader on_leader(void *data, uint32_t shard, uint64_t *ret_term)
+static bool on_leader(void *data, uint32_t shard, uint64_t *ret_term)
 {
     const struct pr_notes *n = data;
-    const struct pr_link *l = n->o.leader(n->o.data, shard, ret_term);
-    if (l == NULL)
-        return PR_NOTE_LEADER_NONE;
-    return l->keeps_notes && l->level >= n->o.level ? PR_NOTE_LEADER_OK : PR_NOTE_LEADER_OLD;
+    return n->o.leader(n->o.data, shard, ret_term) != NULL;
 }
 
 static void on_send(void *data, uint32_t shard, uint64_t term, const struct pr_slice *asked, size_t n_asked,
@@ -92,6 +89,6 @@ void pr_notes_answers(struct pr_notes *n, const struct wire_notes *m)
     struct pr_note_item *notes = pr_calloc(m->n, sizeof *notes);
     for (size_t i = 0; i < m->n; i++)
         notes[i] = item_of(&m->items[i]);
-    pr_note_answers(n->book, m->shard, m->closed, notes, m->n, pr_clock_now().mono);
+    pr_note_answers(n->book, m->shard, notes, m->n, pr_clock_now().mono);
     pr_free(notes);
 }

@@ -19,8 +19,7 @@
 
 struct pr_notes_options {
     struct pr_note_rules rules;
-    uint32_t level;                   /* the feature level from which nodes keep notes for this role */
-    uint32_t (*n_shards)(void *data); /* 0: not known yet */
+    uint32_t (*n_shards)(void *data);                                          /* 0: not known yet */
     struct pr_link *(*leader)(void *data, uint32_t shard, uint64_t *ret_term); /* NULL: none */
     void *data;
 };

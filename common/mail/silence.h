@@ -22,8 +22,6 @@ enum mail_silence {
     MAIL_SILENCE_CAMPAIGN,  /* "tenant/campaign" */
     MAIL_SILENCE_FORWARDED, /* of others, with this domain in From */
     MAIL_SILENCE_NR,
-    /* How older deliverers report a rate for a site, which is in `name`. */
-    MAIL_SLOWER = 16,
 };
 extern const char *const pr_mail_silences[MAIL_SILENCE_NR];
 

@@ -116,12 +116,6 @@ bool pr_mail_is_suppressible(const struct mail_envelope *e)
     return e->submitted && !pr_mail_is_bounce(e) && pr_mail_kind(e->kind)->suppressible;
 }
 
-bool pr_mail_suppression_applies(const struct mail_envelope *e, bool to_null_sender)
-{
-    bool exempt = to_null_sender || e->protections != 0 ? pr_mail_is_bounce(e) : e->sender.len == 0;
-    return e->submitted && !exempt && pr_mail_kind(e->kind)->suppressible;
-}
-
 void pr_mail_suppression_address(struct pr_slice mailbox, struct pr_buf *out)
 {
     char plain[MAIL_LOCAL_MAX];

@@ -77,7 +77,6 @@ bool pr_mail_suppression_stops(const struct mail_suppression *e, const struct ma
                                const struct mail_suppress_rules *rules, uint64_t now_ms);
 /* Only mail that we send for our own clients: not what passes through, not reports, not callouts. */
 bool pr_mail_is_suppressible(const struct mail_envelope *e);
-bool pr_mail_suppression_applies(const struct mail_envelope *e, bool to_null_sender);
 
 /* Appends the one spelling of a mailbox: lower case, A-labels, no needless quotes. */
 void pr_mail_suppression_address(struct pr_slice mailbox, struct pr_buf *out);

@@ -159,12 +159,6 @@ static void settle(struct pr_note_book *b, struct pr_note_ask *ask, enum pr_note
     pr_list_push_back(&b->answered, &ask->link);
 }
 
-static bool is_too_old(const struct pr_note_book *b, uint32_t shard)
-{
-    uint64_t term;
-    return shard < PR_NOTE_SHARDS_MAX && b->ops->leader(b->data, shard, &term) == PR_NOTE_LEADER_OLD;
-}
-
 /* ---- the caller's side ---- */
 
 enum pr_note_state pr_note_ask(struct pr_note_book *b, struct pr_note_ask *ask, struct pr_slice key, pr_mono now)
@@ -177,8 +171,7 @@ enum pr_note_state pr_note_ask(struct pr_note_book *b, struct pr_note_ask *ask, 
         answer_from(ask, e, now);
         return ask->state;
     }
-    bool old = is_too_old(b, e->shard);
-    if (b->rules.again_ms == 0 && (old || e->shard >= PR_NOTE_SHARDS_MAX)) {
+    if (b->rules.again_ms == 0 && e->shard >= PR_NOTE_SHARDS_MAX) {
         b->counts.unanswered++;
         return ask->state = PR_NOTE_UNKNOWN;
     }
@@ -189,8 +182,6 @@ enum pr_note_state pr_note_ask(struct pr_note_book *b, struct pr_note_ask *ask, 
     ask->until = pr_mono_add(now, b->rules.wait_ms);
     pr_list_push_back(&e->asks, &ask->of_entry);
     pr_list_push_back(&b->waiting, &ask->link);
-    if (old)
-        settle(b, ask, PR_NOTE_NONE); /* the next tick tells it */
     return PR_NOTE_WAIT;
 }
 
@@ -272,18 +263,18 @@ static void settle_all(struct pr_note_book *b, struct pr_note_entry *e, enum pr_
     }
 }
 
-void pr_note_answers(struct pr_note_book *b, uint32_t shard, bool closed, const struct pr_note_item *notes, size_t n, pr_mono now)
+void pr_note_answers(struct pr_note_book *b, uint32_t shard, const struct pr_note_item *notes, size_t n, pr_mono now)
 {
     for (size_t i = 0; i < n; i++) {
         struct pr_note_entry *e = pr_lru_peek(&b->entries, notes[i].key);
         if (e == NULL || e->shard != shard)
             continue;
         bool stored = e->kept && is_stored(e, &notes[i], now);
-        e->tell = e->kept && !stored; /* also if the cluster keeps no notes yet, as in its first seconds */
+        e->tell = e->kept && !stored;
         /* What this lane learned while the answer was on its way is newer. */
-        if (!closed && !pr_list_linked(&e->learned) && !e->tell)
+        if (!pr_list_linked(&e->learned) && !e->tell)
             entry_know(e, notes[i].value, notes[i].age_ms, notes[i].left_ms, now);
-        settle_all(b, e, closed && b->rules.again_ms == 0 ? PR_NOTE_UNKNOWN : PR_NOTE_FOUND);
+        settle_all(b, e, PR_NOTE_FOUND);
         if (stored)
             unkeep(b, e);
     }
@@ -339,7 +330,7 @@ void pr_note_flush(struct pr_note_book *b, pr_mono now)
 {
     for (uint32_t s = 0; s < PR_NOTE_SHARDS_MAX && b->with_news >> s != 0; s++) {
         uint64_t term;
-        if ((b->with_news >> s & 1) == 0 || b->ops->leader(b->data, s, &term) != PR_NOTE_LEADER_OK)
+        if ((b->with_news >> s & 1) == 0 || !b->ops->leader(b->data, s, &term))
             continue;
         follow(b, s, term);
         b->with_news &= ~(UINT64_C(1) << s);
@@ -362,10 +353,7 @@ static void repeat(struct pr_note_book *b, pr_mono now)
     pr_list_foreach(it, tmp, &b->waiting) {
         struct pr_note_ask *ask = pr_list_entry(it, struct pr_note_ask, link);
         entry_place(b, ask->entry);
-        if (is_too_old(b, ask->entry->shard))
-            settle(b, ask, PR_NOTE_NONE);
-        else
-            entry_news(b, ask->entry);
+        entry_news(b, ask->entry);
     }
 }
 
@@ -388,7 +376,7 @@ void pr_note_tick(struct pr_note_book *b, pr_mono now)
     tell(b, now);
     for (uint32_t s = 0; s < PR_NOTE_SHARDS_MAX; s++) {
         uint64_t term;
-        if (b->shards[s].term != 0 && b->ops->leader(b->data, s, &term) == PR_NOTE_LEADER_OK)
+        if (b->shards[s].term != 0 && b->ops->leader(b->data, s, &term))
             follow(b, s, term);
     }
 }

@@ -56,12 +56,11 @@ struct pr_note_item {
     struct pr_slice key, value;
     uint64_t age_ms, left_ms; /* left_ms 0: there is none; when sent: forget it */
 };
-enum pr_note_leader { PR_NOTE_LEADER_NONE, PR_NOTE_LEADER_OLD /* its version keeps no notes */, PR_NOTE_LEADER_OK };
 struct pr_note_ops {
     /* The shard that keeps a key: below PR_NOTE_SHARDS_MAX, the same for every lane; UINT32_MAX while unknown. */
     uint32_t (*shard)(void *data, struct pr_slice key);
     /* The shard's leader; *ret_term grows with each change. */
-    enum pr_note_leader (*leader)(void *data, uint32_t shard, uint64_t *ret_term);
+    bool (*leader)(void *data, uint32_t shard, uint64_t *ret_term);
     /* At most PR_NOTE_BATCH of each, borrowed until return. A lost message is not reported. */
     void (*send)(void *data, uint32_t shard, uint64_t term, const struct pr_slice *asked, size_t n_asked,
                  const struct pr_note_item *learned, size_t n_learned);
@@ -89,8 +88,8 @@ void pr_note_learn(struct pr_note_book *b, struct pr_slice key, struct pr_slice 
  * are on their way. */
 bool pr_note_keep(struct pr_note_book *b, struct pr_slice home, const struct pr_note_item *note, pr_mono now);
 
-/* From a shard's leader. closed: the cluster keeps no notes yet. */
-void pr_note_answers(struct pr_note_book *b, uint32_t shard, bool closed, const struct pr_note_item *notes, size_t n, pr_mono now);
+/* From a shard's leader. */
+void pr_note_answers(struct pr_note_book *b, uint32_t shard, const struct pr_note_item *notes, size_t n, pr_mono now);
 /* Sends what was collected. */
 void pr_note_flush(struct pr_note_book *b, pr_mono now);
 /* Call this several times a second. */

@@ -9,8 +9,7 @@
 
 enum {
     WIRE_MEMBERS_MAX = 128,
-    WIRE_MEMBERS_MAX_UNPLACED = 16, /* below WIRE_LEVEL_PLACEMENT */
-    WIRE_REPLICAS_MAX = 16,         /* in one place, with those that are going */
+    WIRE_REPLICAS_MAX = 16, /* in one place, with those that are going */
     WIRE_ZONE_MAX = 63,
     WIRE_JOIN_TOKENS_MAX = 64,
     WIRE_JOIN_HASH_BYTES = 32,
@@ -62,8 +61,7 @@ struct wire_place {
     size_t n_founders;
 };
 
-/* The latest new start of a shard that had lost its majority (scheduler/member/recovery.h). From WIRE_LEVEL_RECOVERY
- * on. */
+/* The latest new start of a shard that had lost its majority (scheduler/member/recovery.h). */
 struct wire_recovery {
     uint32_t shard;
     uint64_t generation; /* the revision that ordered it; replicas of an earlier one belong to the old group */
@@ -102,7 +100,7 @@ struct wire_cluster {
     size_t n;
     uint64_t *preferred; /* for each shard the leader that an operator chose, or 0; n_preferred may be less */
     size_t n_preferred;
-    uint32_t copies;           /* queue.copies as it is in force; 0 below WIRE_LEVEL_PLACEMENT */
+    uint32_t copies;           /* queue.copies as it is in force; 0: the planner has not run yet */
     struct wire_place *places; /* by number of the shard */
     size_t n_places;           /* 0: there are only the homes, and each lives on every member; else >= n_homes */
     bool stand_ins;            /* others may keep the limits of a home without a leader; never cleared */

@@ -2,7 +2,6 @@
 #include "common/base/alloc.h"
 #include "common/mail/heard.h"
 #include "common/wire/codec.h"
-#include "common/wire/old_callout.h"
 
 enum { GROUPS_MAX = 10000, NAME_MAX_LEN = 255 };
 
@@ -67,14 +66,6 @@ static int get_groups(struct wire_decoder *d, const Postrider__EnqueueItem *p, s
     return 0;
 }
 
-/* An ingress of 0.2.0 states no kind. Only the envelope of an item as small as a callout needs to be read. */
-static enum mail_kind kind_of(struct wire_decoder *d, const Postrider__EnqueueItem *p)
-{
-    struct mail_envelope e;
-    bool may_be_old = p->kind == MAIL_KIND_MESSAGE && pr_wire_kind_by_size(p->size_bytes) == MAIL_KIND_CALLOUT;
-    return may_be_old && pr_wire_envelope_decode(pb_slice(p->envelope), d->arena, &e) == 0 ? e.kind : (enum mail_kind)p->kind;
-}
-
 static int get_item(struct wire_decoder *d, const Postrider__EnqueueItem *p, struct wire_enqueue_item *it)
 {
     WIRE_TRY(pr_wire_get_token(p->token, &it->token));
@@ -92,7 +83,7 @@ static int get_item(struct wire_decoder *d, const Postrider__EnqueueItem *p, str
     it->tenant = pb_slice(p->tenant);
     it->pool = pb_slice(p->pool);
     it->class_ = (enum mail_class)p->mail_class;
-    it->kind = kind_of(d, p);
+    it->kind = (enum mail_kind)p->kind;
     it->envelope = pb_slice(p->envelope);
     it->body_id = p->body_id;
     it->n_chunks = p->n_chunks;

@@ -3,7 +3,7 @@
 #include "common/wire/codec.h"
 
 enum { NAME_MAX_LEN = 512, TEXT_MAX_LEN = 2048 };
-/* How a silence is heeded is part of `about`, so that older members do not take a rate for a silence. */
+/* How a silence is heeded is part of `about`. */
 enum { HOW_UNIT = 32 };
 
 Postrider__Silence **pr_wire_put_silences(struct pr_arena *arena, const struct wire_silence *in, size_t n)
@@ -32,7 +32,7 @@ int pr_wire_get_silences(struct pr_arena *arena, Postrider__Silence *const *in, 
         WIRE_CHECK(p->destination.len >= 1 && p->destination.len <= NAME_MAX_LEN && p->name.len <= NAME_MAX_LEN, PR_EPARSE);
         WIRE_CHECK(p->rule.len <= NAME_MAX_LEN && p->reply.len <= TEXT_MAX_LEN, PR_ETOOBIG);
         uint32_t about = p->about % HOW_UNIT, how = p->about / HOW_UNIT;
-        if (!pr_mail_heed_is_valid(about, how, p->rate_count, p->rate_per_ms) && p->about != MAIL_SLOWER)
+        if (!pr_mail_heed_is_valid(about, how, p->rate_count, p->rate_per_ms))
             continue;
         out[k++] = (struct wire_silence){.about = (enum mail_silence)about,
                                          .heed = {(enum mail_heed_how)how, p->rate_count, p->rate_per_ms},

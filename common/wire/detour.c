@@ -4,7 +4,6 @@
 
 #include "common/base/alloc.h"
 #include "common/base/map.h"
-#include "common/wire/version.h"
 
 enum {
     QUIET_MS = WIRE_DETOUR_QUIET_MS,
@@ -22,12 +21,6 @@ enum {
 };
 
 void pr_wire_detour_pad(struct pr_buf *payload) { pr_buf_printf(payload, "%*s", PADDING_BYTES, ""); }
-
-void pr_wire_detour_node(struct wire_detour *d, uint64_t boot_id, uint32_t feature_level)
-{
-    d->node_boot = boot_id;
-    d->cannot = feature_level < WIRE_LEVEL_ISOLATION;
-}
 
 void pr_wire_detour_scout_answered(struct wire_detour *d, uint64_t boot_id, pr_mono now)
 {
@@ -48,7 +41,7 @@ static bool is_heard(const struct wire_detour *d, pr_mono now)
 
 bool pr_wire_detour_can_help(const struct wire_detour *d, pr_mono now)
 {
-    return !d->taken && !d->cannot && d->node_boot != 0 && is_heard(d, now);
+    return !d->taken && d->node_boot != 0 && is_heard(d, now);
 }
 
 bool pr_wire_detour_lasts(const struct wire_detour *d, pr_mono now)
@@ -105,7 +98,7 @@ enum wire_detour_step pr_wire_detour_next(struct wire_detour *d, uint32_t helper
     if (d->since.ms == 0)
         d->since = now; /* a lane that has just started gives the direct link its time */
     bool young = d->heard.ms == 0 && !d->scouting && pr_mono_since(now, d->since) < QUIET_MS;
-    if (young || is_heard(d, now) || d->cannot || helpers == 0)
+    if (young || is_heard(d, now) || helpers == 0)
         return d->scouting ? end_scout(d, WIRE_DETOUR_CLOSE) : WIRE_DETOUR_NOTHING;
     if (!d->scouting) {
         d->via = next_helper(d->via, helpers);
@@ -120,7 +113,7 @@ enum wire_detour_step pr_wire_detour_next(struct wire_detour *d, uint32_t helper
 pr_mono pr_wire_detour_deadline(const struct wire_detour *d)
 {
     if (!d->scouting)
-        return d->cannot || d->heard.ms == 0 || d->noticed ? PR_MONO_NEVER : pr_mono_add(d->heard, QUIET_MS);
+        return d->heard.ms == 0 || d->noticed ? PR_MONO_NEVER : pr_mono_add(d->heard, QUIET_MS);
     return (pr_mono){d->switch_at.ms == 0 ? d->next_ping.ms : PR_MIN(d->switch_at.ms, d->next_ping.ms)};
 }
 

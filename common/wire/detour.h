@@ -14,7 +14,7 @@
 #include "common/base/clock.h"
 #include "common/base/slow/probation.h"
 
-/* Nodes of a cluster send HELLO_OK so often, from feature level WIRE_LEVEL_ISOLATION on. */
+/* Nodes of a cluster send HELLO_OK so often. */
 enum { WIRE_CLUSTER_BEAT_MS = 290, WIRE_DETOUR_QUIET_MS = 2 * WIRE_CLUSTER_BEAT_MS + 120 };
 
 /* A link may pass small packets only. So some heartbeats, and their answers, have a payload above any usual MTU. */
@@ -25,7 +25,6 @@ struct wire_detour {
     bool taken, scouting;
     uint32_t via;       /* the node that the session goes through if taken; otherwise the scout does */
     uint64_t node_boot; /* of the node, when it was last heard; 0: never */
-    bool cannot;        /* it is too old for detours */
     bool noticed;       /* its silence needs no timer: it is known, or nobody could help */
     pr_mono heard, since, next_ping;
     pr_mono switch_at; /* 0: the scout has had no answer */
@@ -35,7 +34,7 @@ struct wire_detour {
 /* Call this for each frame on the control socket of the session. */
 static inline void pr_wire_detour_heard(struct wire_detour *d, pr_mono now) { d->heard = now; }
 /* And this for its HELLO_OK. */
-void pr_wire_detour_node(struct wire_detour *d, uint64_t boot_id, uint32_t feature_level);
+static inline void pr_wire_detour_node(struct wire_detour *d, uint64_t boot_id) { d->node_boot = boot_id; }
 void pr_wire_detour_scout_answered(struct wire_detour *d, uint64_t boot_id, pr_mono now);
 /* The node could pass frames on to others. */
 bool pr_wire_detour_can_help(const struct wire_detour *d, pr_mono now);

@@ -12,7 +12,6 @@ static void put_shard(struct pr_arena *arena, const struct wire_shard_report *s,
     p->revision = s->revision;
     p->messages = s->messages;
     p->bytes = s->bytes;
-    p->old_lanes = s->old_lanes;
     p->may_seal = s->may_seal;
     p->may_retire = s->may_retire;
     p->changing = s->changing;
@@ -80,7 +79,6 @@ static int get_shard(const Postrider__ShardReport *p, struct wire_shard_report *
                                       .revision = p->revision,
                                       .messages = p->messages,
                                       .bytes = p->bytes,
-                                      .old_lanes = p->old_lanes,
                                       .may_seal = p->may_seal,
                                       .may_retire = p->may_retire,
                                       .changing = p->changing,

@@ -1,5 +1,4 @@
 /* node_report.h - what each scheduler tells all others about itself and the shards that it leads (proto/peer.proto).
- * From WIRE_LEVEL_PLACEMENT on.
  *
  * Borrows: the decoded array is in the arena. Thread: any. Errors: PR_EPARSE. */
 #ifndef PR_WIRE_NODE_REPORT_H
@@ -23,16 +22,15 @@ struct wire_shard_report {
     uint64_t term;
     uint64_t revision; /* of the record that it has applied */
     uint64_t messages, bytes;
-    bool old_lanes;            /* an ingress or deliverer is connected that knows only the homes */
-    bool may_seal, may_retire; /* scheduler/shard/cluster/shard_life.c */
-    bool changing;             /* a change of its members is not committed yet */
+    bool may_seal, may_retire;                              /* scheduler/shard/cluster/shard_life.c */
+    bool changing;                                          /* a change of its members is not committed yet */
     struct wire_replica_report replicas[WIRE_REPLICAS_MAX]; /* of shard 0: the voters */
     size_t n;
 };
 
 /* What the sender promises the receiver (scheduler/state/leases.h). The sets have one bit for each home. */
 struct wire_promise {
-    uint64_t stamp;         /* the sender's process and time; 0: it is too old to promise anything */
+    uint64_t stamp;         /* the sender's process and time; 0: it promises nothing */
     uint64_t echo;          /* the last stamp that it has from the receiver */
     uint64_t doubts;        /* their gates get no lease */
     uint64_t taken;         /* it has backed a stand-in, which may still have something lent */
@@ -50,7 +48,7 @@ struct wire_unled_report {
     bool damaged;                   /* its store cannot be used */
 };
 
-/* The delays of a scheduler, and why it is on probation (scheduler/node/slow_watch.h). Older versions send zeros. */
+/* The delays of a scheduler, and why it is on probation (scheduler/node/slow_watch.h). */
 enum wire_slow { WIRE_SLOW_NO, WIRE_SLOW_DISK, WIRE_SLOW_STALLS, WIRE_SLOW_NR };
 struct wire_node_delays {
     uint32_t disk_ms, stall_ms;
@@ -65,7 +63,7 @@ struct wire_node_report {
     size_t n;
     struct wire_promise promise;
     struct wire_node_delays delays;
-    /* For scheduler/member/recovery.h; older versions neither send nor read these. */
+    /* For scheduler/member/recovery.h. */
     struct wire_unled_report *unled;
     size_t n_unled;
     uint64_t recovered;     /* the generation of the latest recovery that it knows */

@@ -1,12 +1,11 @@
 /* old_callout.h - how 0.2.0, which has no kinds, spells a callout: as a message with a RET that no client can ask for,
- * and with an empty line as its content. Callouts are still written so, beside their kind, for nodes of 0.2.0. Only
- * codecs read this spelling; all other code asks for the kind. */
+ * and with an empty line as its content. Stored callouts have this spelling beside their kind. Only
+ * codecs read it; all other code asks for the kind. */
 #ifndef PR_WIRE_OLD_CALLOUT_H
 #define PR_WIRE_OLD_CALLOUT_H
 
 #include "common/mail/kind.h"
 
-/* A deliverer of 0.1.0 takes such a job for malformed, instead of sending an empty message. */
 enum { WIRE_CALLOUT_RET = 120 };
 #define WIRE_CALLOUT_CONTENT "\r\n"
 

@@ -83,10 +83,6 @@ void pr_wire_peer_encode(const struct wire_peer_msg *m, struct pr_buf *out)
     Postrider__PeerWrite write = POSTRIDER__PEER_WRITE__INIT;
     Postrider__PeerWritten written = POSTRIDER__PEER_WRITTEN__INIT;
     struct pr_arena arena = {0};
-    if (m->level < WIRE_LEVEL_TYPED_FRAMES) {
-        pr_wire_peer_legacy_encode(m, out);
-        return;
-    }
     frame.relayed = m->relayed;
     switch (m->type) {
     case WIRE_PEER_CLOCK:
@@ -183,7 +179,7 @@ static int decode(struct pr_slice frame, struct pr_arena *arena, struct wire_pee
     allocator.alloc = bounded_alloc;
     const Postrider__PeerFrame *p = postrider__peer_frame__unpack(&allocator, frame.len, (const uint8_t *)frame.ptr);
     WIRE_CHECK(p != NULL, PR_EPARSE);
-    *m = (struct wire_peer_msg){.type = WIRE_PEER_CLOCK, .level = WIRE_LEVEL_TYPED_FRAMES, .relayed = p->relayed};
+    *m = (struct wire_peer_msg){.type = WIRE_PEER_CLOCK, .relayed = p->relayed};
     if (p->body_case == POSTRIDER__PEER_FRAME__BODY_CLOCK)
         m->clock = (struct wire_peer_clock){
             {p->clock->wall_ms}, p->clock->lacks_rows, p->clock->disk_full, p->clock->counts_lanes, p->clock->lanes};
@@ -200,7 +196,7 @@ static int decode(struct pr_slice frame, struct pr_arena *arena, struct wire_pee
 
 int pr_wire_peer_decode(struct pr_slice frame, struct pr_arena *arena, struct wire_peer_msg *ret)
 {
-    WIRE_TRY(pr_wire_peer_is_legacy(frame) ? pr_wire_peer_legacy_decode(frame, arena, ret) : decode(frame, arena, ret));
+    WIRE_TRY(decode(frame, arena, ret));
     for (size_t i = 0; ret->type == WIRE_PEER_QUOTA_ASK && i < ret->ask.n; i++) {
         const struct sched_quota *q = &ret->ask.items[i].limit;
         WIRE_CHECK((q->rate_count == 0 || q->rate_per_ms != 0) && (q->budget == 0 || q->budget_ms != 0), PR_EPARSE);

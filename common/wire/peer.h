@@ -9,7 +9,6 @@
 #include "common/base/buf.h"
 #include "common/base/err.h"
 #include "common/mail/quota.h"
-#include "common/wire/version.h"
 
 enum wire_peer_type { WIRE_PEER_CLOCK, WIRE_PEER_QUOTA_ASK, WIRE_PEER_QUOTA_GRANT, WIRE_PEER_WRITE, WIRE_PEER_WRITTEN };
 
@@ -17,11 +16,11 @@ struct wire_peer_clock {
     pr_wall wall;
     bool lacks_rows; /* the sender's node cannot read one of its replicas */
     bool disk_full;
-    bool counts_lanes; /* false: it is too old to give the next */
+    bool counts_lanes; /* false: the next is not known */
     uint32_t lanes;    /* of ingresses and deliverers, that are connected to it */
 };
 
-/* A command for the leader of a shard, and its answer (scheduler/shard/writes.h). From WIRE_LEVEL_PLACEMENT on. */
+/* A command for the leader of a shard, and its answer (scheduler/shard/writes.h). */
 struct wire_peer_write {
     uint64_t origin; /* if it is relayed: the member that it came from */
     uint64_t boot_id, serial;
@@ -35,7 +34,7 @@ struct wire_peer_write {
 enum wire_written_outcome {
     WIRE_WRITTEN_OK,
     WIRE_WRITTEN_OTHER_TERM,
-    WIRE_WRITTEN_NOT_LEADER,
+    WIRE_WRITTEN_UNUSED, /* keeps the numbers of the others */
     WIRE_WRITTEN_TOO_NEW,
     WIRE_WRITTEN_TOO_BIG,
     WIRE_WRITTEN_INVALID,
@@ -52,8 +51,7 @@ struct wire_peer_written {
 
 struct wire_peer_msg {
     enum wire_peer_type type;
-    uint32_t level; /* the feature level that its reader needs; below WIRE_LEVEL_TYPED_FRAMES see peer_legacy.c */
-    bool relayed;   /* a node that does not lead the shard has passed it on, so no other does */
+    bool relayed; /* a node that does not lead the shard has passed it on, so no other does */
     union {
         struct wire_peer_clock clock;
         struct quota_ask ask;
@@ -67,10 +65,5 @@ struct wire_peer_msg {
 static inline bool pr_wire_is_peer_msg(struct pr_slice frame) { return frame.len > 0 && (uint8_t)frame.ptr[0] >= 8; }
 void pr_wire_peer_encode(const struct wire_peer_msg *m, struct pr_buf *out);
 PR_MUST_USE int pr_wire_peer_decode(struct pr_slice frame, struct pr_arena *arena, struct wire_peer_msg *ret);
-
-/* For peer.c. */
-bool pr_wire_peer_is_legacy(struct pr_slice frame);
-void pr_wire_peer_legacy_encode(const struct wire_peer_msg *m, struct pr_buf *out);
-PR_MUST_USE int pr_wire_peer_legacy_decode(struct pr_slice frame, struct pr_arena *arena, struct wire_peer_msg *ret);
 
 #endif

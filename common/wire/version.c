@@ -11,4 +11,9 @@ uint32_t pr_wire_cluster_level(uint32_t present, const uint32_t *levels, size_t 
     return least > present ? least : present;
 }
 
-bool pr_wire_level_admits(uint32_t present, uint32_t level) { return level >= present; }
+bool pr_wire_level_admits(uint32_t present, uint32_t level) { return level >= present && level >= WIRE_LEVEL_OLDEST; }
+
+bool pr_wire_level_runs_beside(uint32_t present, uint32_t level)
+{
+    return (level != 0 ? level : present) >= WIRE_LEVEL_OLDEST;
+}

@@ -12,8 +12,6 @@ void sched_bus_ask_lanes(struct bus_server *b, uint64_t question)
         return;
     for (struct lane *l; (l = pr_map_next(&b->by_routing, &it, NULL)) != NULL;) {
         struct lane_confirm *c = &l->confirm;
-        if (!c->able)
-            continue;
         pthread_mutex_lock(&b->lock);
         if (c->answered >= c->asked)
             c->due = pr_mono_add(pr_clock_now().mono, ANSWER_MS);

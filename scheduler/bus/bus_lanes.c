@@ -3,6 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "common/net/bus/bus_roster.h"
+#include "common/net/problems.h"
 #include "common/sys/ip_text.h"
 #include "common/wire/detour.h"
 #include "common/wire/version.h"
@@ -93,7 +94,6 @@ static void count_peers(struct bus_server *b)
         n[l->facts.role]++;
     for (unsigned r = 0; r < WIRE_ROLE_NR; r++)
         pr_metric_set(b->o.metrics, SM_BUS_PEERS, r, 0, 0, n[r]);
-    sched_bus_shards_count_lanes(b);
 }
 
 void sched_bus_lane_free(struct lane *l)
@@ -151,9 +151,6 @@ static void lane_up(struct bus_server *b, const struct peer *from, const struct 
                                    .boot_id = h->boot_id,
                                    .lane = h->lane,
                                    .max_jobs = h->max_jobs,
-                                   .level = h->feature_level,
-                                   .fetches = h->fetches,
-                                   .explains = h->feature_level >= WIRE_LEVEL_ISOLATION,
                                    .control = *from,
                                    .node_len = (uint8_t)h->node_id.len};
     l->facts.control.lane_id = l->facts.lane_id;
@@ -162,7 +159,6 @@ static void lane_up(struct bus_server *b, const struct peer *from, const struct 
     if (ip == NULL || !pr_ip_parse(pr_slice_str(ip), &l->facts.ip))
         l->facts.ip = in6addr_any;
     l->last_seen = pr_clock_now().mono;
-    l->confirm.able = h->confirms;
     if (h->lane == 0)
         (void)pr_map_put(&b->firsts, bus_process_of(l), l);
     pthread_mutex_lock(&b->lock);
@@ -205,10 +201,25 @@ static void refuse_version(struct bus_server *b, const struct peer *from, const 
     sched_bus_hello_ok(b, from);
 }
 
+/* It gets no answer, so it does not count this node as one that it can use. */
+static void refuse_level(struct bus_server *b, const struct wire_hello *h)
+{
+    const char *role = h->role == WIRE_ROLE_INGRESS ? "ingress" : "deliverer";
+    char subject[PR_PROBLEM_SUBJECT_MAX];
+    (void)snprintf(subject, sizeof subject, "old %s %.*s", role, PR_SLICE_ARG(h->node_id));
+    pr_metric_inc1(b->o.metrics, SM_BUS_DROPPED, SM_DROP_VERSION);
+    pr_problem(b->o.log, PR_PROBLEM_LINK_DOWN, pr_slice_str(subject), WIRE_TOO_OLD_MS, "The %s %.*s " WIRE_TOO_OLD, role,
+               PR_SLICE_ARG(h->node_id));
+}
+
 void sched_bus_on_hello(struct bus_server *b, const struct peer *from, const struct wire_hello *h, const char *ip)
 {
     if (!pr_wire_version_supported(h->version)) {
         refuse_version(b, from, h);
+        return;
+    }
+    if (h->feature_level < WIRE_LEVEL_OLDEST) {
+        refuse_level(b, h);
         return;
     }
     if (!h->bulk && sched_bus_keeps_out(b, h))
@@ -263,7 +274,6 @@ static void send_roster(struct bus_server *b, const struct lane *l, struct pr_sl
 void sched_bus_note_heartbeat(struct bus_server *b, struct lane *l, const struct wire_heartbeat *beat)
 {
     l->delay.unacked_ms = beat->unacked_ms;
-    l->delay.pongs = l->delay.pongs || beat->pong;
     if (beat->pong)
         l->delay.pinged = (pr_mono){0};
     if (beat->roster.len > 0)

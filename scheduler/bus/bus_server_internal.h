@@ -25,7 +25,6 @@ enum { EARLY_MAX = WIRE_HOMES_MAX, NEWCOMERS_MAX = 64 };
 
 /* Under the lock. */
 struct lane_confirm {
-    bool able; /* false: it is older than 0.5.0 */
     uint64_t asked, answered;
     pr_mono due; /* of its next answer */
 };
@@ -33,7 +32,6 @@ struct lane_confirm {
 struct lane_delay {
     pr_mono pinged;      /* 0: it owes no answer */
     uint32_t unacked_ms; /* by its last heartbeat */
-    bool pongs;          /* it has answered a ping, which versions before 0.6.0 never do */
     bool closed;         /* its socket has refused the last frame */
 };
 
@@ -121,7 +119,6 @@ void sched_bus_shards_configure(struct bus_shards *t, const struct pr_config *co
 /* True: lanes should hear of it at once. */
 bool sched_bus_shards_note(struct bus_server *b, const struct bus_post *state);
 /* Call this when lanes have come or gone. */
-void sched_bus_shards_count_lanes(struct bus_server *b);
 /* Adds the shards to a HELLO_OK for that lane, which may be NULL; it borrows them until the next call. */
 void sched_bus_shards_describe(struct bus_server *b, const struct lane *to, struct wire_hello_ok *h);
 /* Takes the item. Answers in place of a replica that is not here. */

@@ -1,21 +1,15 @@
-/* What lanes are told of the shards, and the shards of lanes. This node has a replica of some shards only. Lanes below
- * WIRE_LEVEL_PLACEMENT know only the homes, so they and the further shards never hear of each other. */
+/* What lanes are told of the shards, and the shards of lanes. This node has a replica of some shards only. */
 #include "common/base/alloc.h"
-#include "common/net/problems.h"
 #include "common/wire/cluster.h"
-#include "common/wire/version.h"
 #include "scheduler/bus/bus_server_internal.h"
 
 _Static_assert((int)WIRE_SHARDS_MAX == (int)PR_BITS_MAX, "sets of shards");
-
-enum { ADMISSION_RELUCTANT = 2, PROBLEM_MS = 3000 };
 
 struct bus_shards {
     struct wire_shard_state of[WIRE_SHARDS_MAX], told[WIRE_SHARDS_MAX];
     struct pr_bits led;
     struct wire_layout layout; /* the newest that a replica has reported */
     struct wire_customers_state customers;
-    bool only_old_deliverers;
     char zone[WIRE_ZONE_MAX + 1];
 };
 
@@ -60,26 +54,9 @@ bool sched_bus_shards_note(struct bus_server *b, const struct bus_post *state)
         b->news_due = true;
     }
     t->of[s->shard] = *s;
-    if (t->only_old_deliverers && s->leader && s->shard >= b->n_homes && s->queued > 0)
-        pr_problem(b->o.log, PR_PROBLEM_MAIL_STUCK, PR_SLICE_LIT("older deliverers"), PROBLEM_MS,
-                   "Mail waits in shard %u, which no connected deliverer knows: they all run an earlier version. "
-                   "Upgrade at least one.",
-                   s->shard);
     (s->leader ? pr_bits_add : pr_bits_remove)(&t->led, s->shard);
     return keys_move || was.leader != s->leader || was.term != s->term || was.admission != s->admission ||
            was.closed != s->closed || was.packs != s->packs || customers;
-}
-
-static bool is_old(const struct lane *l) { return l->facts.level < WIRE_LEVEL_PLACEMENT; }
-
-void sched_bus_shards_count_lanes(struct bus_server *b)
-{
-    size_t it = 0, old = 0, deliverers = 0;
-    for (const struct lane *l; (l = pr_map_next(&b->by_routing, &it, NULL)) != NULL;) {
-        deliverers += l->facts.role == WIRE_ROLE_DELIVERER;
-        old += l->facts.role == WIRE_ROLE_DELIVERER && is_old(l);
-    }
-    b->shards->only_old_deliverers = deliverers > 0 && old == deliverers;
 }
 
 /* Until the shards accept posts, no lane is told that they lead. Otherwise messages for them would be lost, and the
@@ -91,18 +68,14 @@ void sched_bus_shards_describe(struct bus_server *b, const struct lane *to, stru
     h->n_shards = b->n_homes;
     for (uint32_t s = 0; s < b->n_homes; s++)
         t->told[s] = b->open ? t->of[s] : (struct wire_shard_state){.shard = s};
-    if (to == NULL || is_old(to) || !b->open)
+    if (to == NULL || !b->open)
         return;
     h->zone = pr_slice_str(t->zone);
     h->layout = t->layout;
     h->customers = t->customers;
     h->further = t->told + b->n_homes;
-    for (uint32_t s = b->n_homes; (s = pr_bits_next(&t->led, s)) < WIRE_SHARDS_MAX; s++) {
-        struct wire_shard_state *x = &h->further[h->n_further++];
-        *x = t->of[s];
-        if (t->only_old_deliverers) /* nobody would send its mail, so it is the last choice */
-            x->admission = PR_MAX(x->admission, (uint8_t)ADMISSION_RELUCTANT);
-    }
+    for (uint32_t s = b->n_homes; (s = pr_bits_next(&t->led, s)) < WIRE_SHARDS_MAX; s++)
+        h->further[h->n_further++] = t->of[s];
 }
 
 /* ---- posts to shards ---- */
@@ -145,8 +118,6 @@ void sched_bus_to_shard(struct bus_server *b, uint32_t shard, struct sched_shard
 
 void sched_bus_tell_shard(struct bus_server *b, uint32_t shard, const struct lane *l, enum shard_post_kind kind)
 {
-    if (shard >= b->n_homes && is_old(l))
-        return;
     struct sched_shard_post *item = pr_new(struct sched_shard_post);
     item->kind = kind;
     item->lane = l->facts;

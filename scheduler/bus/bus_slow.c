@@ -51,7 +51,7 @@ static void note_lane(struct bus_server *b, const struct lane *l, pr_mono now)
     if (l->delay.closed)
         return;
     pr_mono due = pr_mono_add(l->last_seen, HEARTBEAT_MS);
-    if (l->delay.pongs && l->delay.pinged.ms != 0 && l->delay.pinged.ms < due.ms)
+    if (l->delay.pinged.ms != 0 && l->delay.pinged.ms < due.ms)
         due = l->delay.pinged;
     d->connected = now;
     d->answer_ms = PR_MAX(d->answer_ms, pr_mono_since(now, due));

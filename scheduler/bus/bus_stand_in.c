@@ -7,7 +7,6 @@
  * Such a gate stores nothing and learns nothing from lanes: when it begins, nothing of another gate is in use. */
 #include "common/base/alloc.h"
 #include "common/wire/stand_in.h"
-#include "common/wire/version.h"
 #include "scheduler/bus/bus_server_internal.h"
 #include "scheduler/state/leases.h"
 
@@ -44,7 +43,7 @@ static void announce(struct bus_server *b, uint32_t home, bool ended, struct bus
         .gate_grant = {.shard = home, .gate_epoch = b->stand_ins->of[home].epoch, .ttl_ms = ended ? 0 : ANNOUNCE_MS}};
     size_t it = 0;
     for (const struct lane *l; (l = pr_map_next(&b->by_routing, &it, NULL)) != NULL;)
-        if (l->facts.role == WIRE_ROLE_DELIVERER && l->facts.level >= WIRE_LEVEL_RECOVERY)
+        if (l->facts.role == WIRE_ROLE_DELIVERER)
             sched_bus_post_add(out, &l->facts.control, &m);
 }
 

@@ -1,7 +1,5 @@
 #include "scheduler/member/access.h"
 
-#include "common/wire/version.h"
-
 struct change {
     const struct access_edit *e;
     struct wire_cluster *c;
@@ -200,8 +198,6 @@ int sched_access_apply(const struct access_edit *e, struct wire_cluster *c, stru
                        const char **ret_refusal)
 {
     const struct change x = {e, c, ret_refusal};
-    if (c->feature_level < WIRE_LEVEL_PLACEMENT)
-        return refuse(&x, PR_ECONFLICT, "a scheduler still runs an older version: upgrade all of them first");
     copy_keys(c, arena);
     copy_tokens(c, e->now_ms, arena);
     switch (e->op) {

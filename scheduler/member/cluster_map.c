@@ -375,7 +375,7 @@ static int edit_add(struct editing *x)
         return cluster_map_refuse(x, PR_EEXIST, "there is a member with this name; if it is lost, use `postrider member replace`");
     if (x->e->joining.incarnation == 0)
         return cluster_map_refuse(x, PR_ENOTFOUND, "no node with this name asks to join: start it first");
-    if (x->c->n == (x->c->copies > 0 ? WIRE_MEMBERS_MAX : WIRE_MEMBERS_MAX_UNPLACED))
+    if (x->c->n == WIRE_MEMBERS_MAX)
         return cluster_map_refuse(x, PR_ETOOBIG, "too many members");
     struct wire_member *m = &x->c->members[x->c->n++];
     *m = x->e->joining;

@@ -13,7 +13,7 @@ struct identity {
     uint64_t cluster_id, id; /* 0: not a member yet */
     bool added;              /* it joined an existing cluster, so its groups must not be bootstrapped */
     bool started;            /* its shards were created: if one is missing now, it is lost */
-    uint32_t level;          /* the feature level of the data; 0: 0.3.0 can read it */
+    uint32_t level;          /* the feature level of the data; 0: that of 0.3.0, or lower */
     char *name;              /* of the node when it became a member; owned */
     struct pr_buf founding;  /* pr_wire_cluster_encode: the cluster as it was when this node became a member */
 };

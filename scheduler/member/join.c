@@ -184,6 +184,11 @@ static void on_reply(struct join *j, struct other *o, const struct wire_join_ok 
     struct wire_cluster c;
     if (!pr_slice_eq_str(r->name, o->node.name))
         return;
+    if (r->feature_level < WIRE_LEVEL_OLDEST) {
+        o->incarnation = 0;
+        sched_join_report_old(j, r->name);
+        return;
+    }
     if (r->verdict == WIRE_JOIN_FORMING) {
         o->incarnation = r->incarnation;
         o->list_hash = r->list_hash;
@@ -293,6 +298,8 @@ static void on_timer(uv_timer_t *t)
     pr_mono now = pr_clock_now().mono;
     if (j->others.roster_changes != pr_bus_roster_changes(j->o.ctx))
         open_others(j);
+    if (atomic_exchange(&j->levels_changed, false))
+        j->o.on_standing(j->o.data);
     sched_join_witness_decide(j);
     if (placed(j))
         sched_join_witness_count(j, now);

@@ -31,7 +31,7 @@ struct join_options {
     struct identity *identity; /* changed only by join, before on_placed */
     /* All are called on the thread of join. */
     void (*on_placed)(void *data);                  /* the node has become a member, with its identity on disk; or it has got a newer record */
-    void (*on_standing)(void *data);                /* sched_join_may_vote has changed */
+    void (*on_standing)(void *data);                /* sched_join_may_vote or sched_join_refused has changed */
     void (*on_failed)(void *data, const char *why); /* the process must stop */
     void *data;
 };
@@ -56,6 +56,10 @@ struct cluster_map *sched_join_known(struct join *j);
 
 /* The feature level (common/wire/version.h) that this member last sent, 0: it was never heard. */
 uint32_t sched_join_level(struct join *j, uint64_t id);
+
+/* The positions in `c` of the members with which no frames may be exchanged, because they are too old, or may be.
+ * recorded: the level of this node's data. */
+struct pr_bits sched_join_refused(struct join *j, const struct wire_cluster *c, uint32_t recorded);
 
 /* Nodes that asked to join within the last seconds. for_ms: only those that have asked without a pause for at least so
  * long. Slices live in the arena. */

@@ -1,4 +1,5 @@
 /* Answers the join requests of other nodes, and remembers those that wait for a place. */
+#include "common/net/problems.h"
 #include "common/sys/clock.h"
 #include "common/wire/version.h"
 #include "scheduler/member/access.h"
@@ -67,6 +68,8 @@ static void note_level(struct join *j, uint64_t id, uint32_t level)
         if (sched_cluster_by_id(&j->map->c, j->levels[i].id) == NULL)
             at = i;
     }
+    if (j->levels[at].id != id || j->levels[at].level != level)
+        j->levels_changed = true;
     j->levels[at].id = id;
     j->levels[at].level = level;
 }
@@ -100,12 +103,31 @@ uint32_t sched_join_level(struct join *j, uint64_t id)
     return level;
 }
 
+_Static_assert((int)WIRE_MEMBERS_MAX <= (int)PR_BITS_MAX, "a set of members");
+
+struct pr_bits sched_join_refused(struct join *j, const struct wire_cluster *c, uint32_t recorded)
+{
+    struct pr_bits refused = {0};
+    for (uint32_t i = 0; i < c->n; i++)
+        if (!pr_wire_level_runs_beside(PR_MAX(recorded, c->feature_level), sched_join_level(j, c->members[i].id)))
+            pr_bits_add(&refused, i);
+    return refused;
+}
+
+void sched_join_report_old(struct join *j, struct pr_slice name)
+{
+    char subject[PR_PROBLEM_SUBJECT_MAX];
+    (void)snprintf(subject, sizeof subject, "old scheduler %.*s", PR_SLICE_ARG(name));
+    pr_problem(j->o.log, PR_PROBLEM_LINK_DOWN, pr_slice_str(subject), WIRE_TOO_OLD_MS,
+               "The scheduler %.*s " WIRE_TOO_OLD, PR_SLICE_ARG(name));
+}
+
 /* Lock held. A member whose entry is out of date is kept among the pending nodes, until it says the same as the record.
  */
 static void note_details(struct join *j, const struct wire_member *m, const struct wire_join *a)
 {
     const struct wire_member said = member_of(a);
-    if (a->feature_level >= WIRE_LEVEL_PLACEMENT && sched_access_is_outdated(m, &said)) {
+    if (sched_access_is_outdated(m, &said)) {
         remember(j, a);
         return;
     }
@@ -141,6 +163,8 @@ static void join_decide(struct join *j, const struct wire_join *a, struct wire_j
     }
 }
 
+/* A node that is too old gets an answer too: one that only rollback_to holds back may learn that the level has risen.
+ */
 void sched_join_answer(struct join *j, const struct wire_join *a, struct pr_arena *arena, struct wire_join_ok *ret)
 {
     struct pr_buf record = {0};
@@ -158,7 +182,10 @@ void sched_join_answer(struct join *j, const struct wire_join *a, struct pr_aren
         if (ret->revision > a->revision || ret->verdict == WIRE_JOIN_GONE || (a->id == 0 && ret->your_id != 0))
             pr_wire_cluster_encode(&j->map->c, &record);
     }
+    bool is_ours = a->id == 0 || a->cluster_id == j->o.identity->cluster_id;
     pthread_mutex_unlock(&j->lock);
+    if (is_ours && a->feature_level < WIRE_LEVEL_OLDEST)
+        sched_join_report_old(j, a->name);
     ret->record = pr_arena_take(arena, &record);
 }
 

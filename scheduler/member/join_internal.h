@@ -23,7 +23,7 @@ struct join {
     struct pr_worker *worker;
     uv_timer_t timer;
     bool stopping, failed;
-    atomic_bool seeds_are_new, is_gone;
+    atomic_bool seeds_are_new, is_gone, levels_changed;
     pr_mono next_count, ask_all_until;
     unsigned round;
     bool may_vote; /* as on_standing was last told */
@@ -50,6 +50,7 @@ static inline const struct pr_conf_node *self_node(const struct join *j)
 
 static inline struct pr_slice text(const char *s) { return s == NULL ? pr_slice(NULL, 0) : pr_slice_str(s); }
 
+void sched_join_report_old(struct join *j, struct pr_slice name);
 /* Takes the lock. */
 uint32_t sched_join_own_level(struct join *j);
 struct wire_member sched_join_self_member(struct join *j, uint64_t id, struct pr_arena *arena);

@@ -127,14 +127,11 @@ const char *sched_founders_missing(const struct others *s, const struct pr_confi
             return "it has not answered yet";
         if (o->list_hash != hash)
             return "its list of nodes or number of shards is different";
-        if (n_founders(c) > WIRE_MEMBERS_MAX_UNPLACED && o->level < WIRE_LEVEL_PLACEMENT)
-            return "its version is too old for so many nodes";
     }
     return NULL;
 }
 
-/* The record has the founders' feature level from the start, so that the first message is already subject to quotas and
- * gets its events. */
+/* The record has the founders' feature level from the start, so that no feature has to wait for it. */
 struct wire_cluster sched_founders_record(const struct others *s, const struct pr_config *c,
                                           const struct wire_member *self, struct pr_arena *arena)
 {

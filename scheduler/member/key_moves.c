@@ -63,14 +63,8 @@ void sched_key_moves_step(struct plan *p)
 {
     const struct wire_key_owners *k = &p->c.key_owners;
     struct pr_bits open;
-    if (!pr_bits_equal(&k->now, &k->before)) {
+    if (!pr_bits_equal(&k->now, &k->before))
         finish_move(p);
-    } else if (sched_plan_has_old_lanes(p)) {
-        if (!pr_bits_empty(&k->now))
-            set_owners(p, (struct pr_bits){0}, k->now);
-        else if (k->until_ms < p->now.ms + KEYS_OLD_LANE_MS)
-            stay_until(p, 2 * (uint64_t)KEYS_OLD_LANE_MS);
-    } else if (p->now.ms >= k->until_ms && open_shards(p, &open) && !pr_bits_equal(&open, &k->now)) {
+    else if (p->now.ms >= k->until_ms && open_shards(p, &open) && !pr_bits_equal(&open, &k->now))
         set_owners(p, open, p->founding ? open : k->now);
-    }
 }

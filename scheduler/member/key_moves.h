@@ -7,8 +7,7 @@
  * A lost shard cannot apply anything. In step 2 it is enough that it is fenced (scheduler/state/leases.h). Nobody can
  * ask it for its tokens, so its keys are refused until step 3.
  *
- * Meanwhile a closed shard goes on taking the keys that it owns. Older ingresses know only the rule for the homes, so
- * the keys are there while one is connected.
+ * Meanwhile a closed shard goes on taking the keys that it owns.
  *
  * Owns: nothing. Pure. Errors: none. */
 #ifndef PR_SCHEDULER_MEMBER_KEY_MOVES_H
@@ -17,9 +16,8 @@
 #include "scheduler/member/placement.h"
 
 enum {
-    KEYS_MOVE_MS = 11 * 60 * 1000,    /* tokens are remembered for a minute less */
-    KEYS_OLD_LANE_MS = 5 * 60 * 1000, /* an older ingress that is gone for a shorter time may be restarting */
-    KEYS_LOST_MS = 60 * 1000,         /* a shard without a leader loses its keys then, or after heal_after */
+    KEYS_MOVE_MS = 11 * 60 * 1000, /* tokens are remembered for a minute less */
+    KEYS_LOST_MS = 60 * 1000,      /* a shard without a leader loses its keys then, or after heal_after */
 };
 
 void sched_key_moves_step(struct plan *p);

@@ -13,6 +13,7 @@ struct peer_lanes {
 struct news {
     uint64_t self;
     bool muted;
+    struct pr_bits refused;
     struct cluster_map *map;
     struct pr_config *config;
 };
@@ -57,6 +58,7 @@ static void on_post(struct pr_worker *w, void *posted, void *data)
             .address = node != NULL ? node->peer_address : text(&arena, m->peer_address),
             .bulk_address = node != NULL ? node->bulk_address : text(&arena, m->bulk_address),
             .key = node != NULL && node->key != NULL ? node->key : text(&arena, m->key), /* ours may be lost (lost.h) */
+            .refused = pr_bits_has(&n->refused, (uint32_t)i),
         };
         if (list[count - 1].address == NULL)
             count--; /* it has no address yet */
@@ -122,10 +124,11 @@ int sched_peer_lanes_start(const struct peer_lanes_options *o, struct peer_lanes
     return rc;
 }
 
-void sched_peer_lanes_set(struct peer_lanes *p, uint64_t self, bool muted, struct cluster_map *map, struct pr_config *config)
+void sched_peer_lanes_set(struct peer_lanes *p, uint64_t self, bool muted, struct pr_bits refused,
+                          struct cluster_map *map, struct pr_config *config)
 {
     struct news *n = pr_new(struct news);
-    *n = (struct news){self, muted, sched_cluster_map_ref(map), pr_config_ref(config)};
+    *n = (struct news){self, muted, refused, sched_cluster_map_ref(map), pr_config_ref(config)};
     if (pr_worker_post(p->worker, n) != 0)
         news_free(n);
 }

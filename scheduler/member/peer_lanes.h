@@ -25,8 +25,9 @@ struct peer_lanes_options {
 
 PR_MUST_USE int sched_peer_lanes_start(const struct peer_lanes_options *o, struct peer_lanes **ret);
 /* Sets the peers: all members of the map except this node. If the configuration lists a member's name, its address and
- * key there are used. muted: no frame is sent or taken. */
-void sched_peer_lanes_set(struct peer_lanes *p, uint64_t self, bool muted, struct cluster_map *map, struct pr_config *config);
+ * key there are used. muted: no frame is sent or taken. refused: likewise for the members at these positions. */
+void sched_peer_lanes_set(struct peer_lanes *p, uint64_t self, bool muted, struct pr_bits refused,
+                          struct cluster_map *map, struct pr_config *config);
 /* For pr_peers_send, pr_peers_take, pr_peers_level and pr_peers_count. */
 struct pr_peers *sched_peer_lanes_peers(const struct peer_lanes *p);
 bool sched_peer_lanes_alive(const struct peer_lanes *p, uint64_t max_age_ms);

@@ -45,8 +45,6 @@ static inline bool sched_plan_holds(const struct wire_member *m) { return !m->le
 size_t sched_plan_holders(const struct wire_cluster *c);
 /* True if more than a third of the members are silent: more likely the network than so many disks. */
 bool sched_plan_many_silent(const struct plan *p);
-/* True if an ingress or deliverer is connected that knows only the homes. */
-bool sched_plan_has_old_lanes(const struct plan *p);
 
 /* Its replica of that shard, going or not; NULL: none. */
 const struct wire_replica *sched_place_of(const struct wire_place *place, uint64_t member);

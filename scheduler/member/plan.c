@@ -48,14 +48,6 @@ bool sched_plan_many_silent(const struct plan *p)
     return silent * 3 > sched_plan_holders(&p->c);
 }
 
-bool sched_plan_has_old_lanes(const struct plan *p)
-{
-    for (uint32_t s = 0; s < p->c.n_places; s++)
-        if (p->reports[s] != NULL && p->reports[s]->old_lanes)
-            return true;
-    return false;
-}
-
 const struct wire_replica *sched_place_of(const struct wire_place *place, uint64_t member)
 {
     for (size_t i = 0; i < place->n; i++)

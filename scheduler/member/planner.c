@@ -1,6 +1,5 @@
 #include "scheduler/member/planner.h"
 
-#include "common/wire/version.h"
 #include "scheduler/member/key_moves.h"
 #include "scheduler/member/shard_count.h"
 
@@ -23,8 +22,6 @@ static void settle_copies(struct plan *p, unsigned configured)
 
 void sched_planner_step(struct plan *p, unsigned copies)
 {
-    if (p->c.feature_level < WIRE_LEVEL_PLACEMENT)
-        return;
     settle_copies(p, copies);
     if (p->c.n_places == 0 && sched_plan_holders(&p->c) > p->c.copies)
         sched_placement_begin(p);

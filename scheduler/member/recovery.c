@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/wire/version.h"
 #include "scheduler/member/cluster_map.h"
 #include "scheduler/member/placement.h"
 #include "scheduler/storage/raft/raft_seed.h"
@@ -119,13 +118,10 @@ void sched_recovery_survey(struct directory *d, const struct wire_cluster *c, ui
 
 /* ---- the order ---- */
 
-static const char *refusal(const struct wire_cluster *c, const struct remains *r, const struct recovery_wish *w)
+static const char *refusal(const struct remains *r, const struct recovery_wish *w)
 {
     if (r->led)
         return "it has a leader, so it needs no recovery";
-    if (c->feature_level < WIRE_LEVEL_RECOVERY)
-        return "the cluster still works at the level of an older version, which cannot recover a single shard: bring "
-               "the nodes back, or restore a backup";
     if (r->starting != 0)
         return "it is being recovered already; if that does not end, see `postrider status`";
     if (r->answering > r->voters / 2)
@@ -180,7 +176,7 @@ const char *sched_recovery_order(struct directory *d, const struct wire_cluster 
                                  const struct recovery_wish *w, pr_mono now, struct wire_recovery *ret)
 {
     const struct wire_recovery *last = pr_wire_recovery_of(c, r->shard);
-    const char *why = refusal(c, r, w);
+    const char *why = refusal(r, w);
     if (why != NULL)
         return why;
     /* Without a survivor its terms may be unknown. A restore has raised those of shard 0 as much as its own. */

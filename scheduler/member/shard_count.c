@@ -175,8 +175,6 @@ void sched_shard_count_step(struct plan *p)
     if (holders <= p->c.copies) {
         set_all(p, homes, WIRE_SHARD_OPEN);
         close_further(p, 0, 0);
-    } else if (sched_plan_has_old_lanes(p)) {
-        set_all(p, homes, WIRE_SHARD_OPEN);
     } else {
         bool lasts = holders > p->c.copies + 1 || p->founding || p->steady_ms >= SHARD_COUNT_STEADY_MS;
         if (lasts && holders >= HOMES_CLOSE_FROM)

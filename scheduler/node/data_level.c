@@ -15,7 +15,7 @@ static uint32_t level_due(struct node *n)
 void sched_data_level_tend(struct node *n)
 {
     uint32_t level = level_due(n);
-    if (level > PR_MAX(n->identity.level, (uint32_t)LEVEL_OF_0_3)) {
+    if (level >= WIRE_LEVEL_OLDEST && level > n->identity.level) {
         struct identity raised = n->identity;
         struct pr_buf error = {0};
         raised.level = level;
@@ -25,5 +25,5 @@ void sched_data_level_tend(struct node *n)
             pr_error(n->log, "identity_not_saved", PR_S("error", pr_buf_cstr(&error)));
         pr_buf_fini(&error);
     }
-    n->lone_level = PR_MAX(n->identity.level, (uint32_t)LEVEL_OF_0_3);
+    n->lone_level = PR_MAX(n->identity.level, (uint32_t)WIRE_LEVEL_OLDEST);
 }

@@ -3,7 +3,6 @@
 #include "common/base/alloc.h"
 #include "common/sys/clock.h"
 #include "common/sys/thread.h"
-#include "common/wire/version.h"
 #include "scheduler/events/follower.h"
 #include "scheduler/node/reseal.h"
 #include "scheduler/state/keyring.h"
@@ -31,7 +30,7 @@ static void *run(void *data)
         struct cluster_map *map = join == NULL ? NULL : sched_join_known(join);
         struct keyring_cluster c = {.record = join == NULL ? NULL : &nobody, .send = send_keys, .data = n};
         uint64_t incarnation;
-        if (map != NULL && map->c.feature_level >= WIRE_LEVEL_CUSTOMERS)
+        if (map != NULL)
             sched_join_self(join, &c.self, &incarnation);
         if (c.self != 0)
             c.record = &map->c;

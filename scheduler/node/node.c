@@ -3,7 +3,6 @@
  * acknowledges nothing more. Stop: leadership is handed over, then the shards stop (the bus still sends their last
  * answers), then the bus, then the connections. */
 #include "common/net/failures.h"
-#include "common/wire/version.h"
 #include "scheduler/api/context.h"
 
 #include <errno.h>
@@ -154,7 +153,7 @@ static void tend_jobs(struct node *n)
 {
     sched_verifier_tend(&n->verifier, NODE_FOR_DOMAINS(n), n->config, sched_replicas_leads(&n->replicas, 0));
     sched_statistics_tend(&n->statistics, sched_node_events(n), n->config);
-    sched_remover_tend(&n->remover, sched_node_events(n), sched_node_cluster, n->config, sched_node_may_use(n, WIRE_LEVEL_SERVICE));
+    sched_remover_tend(&n->remover, sched_node_events(n), sched_node_cluster, n->config);
     sched_node_tend_eraser(n);
     if (n->serving) { /* until then the identity belongs to the thread that joins */
         sched_uploader_tend(&n->uploader, sched_node_events(n), n->identity.cluster_id, n->config);

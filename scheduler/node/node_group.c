@@ -271,7 +271,8 @@ void sched_node_group_news(struct node *n)
 {
     struct cluster_map *map = n->join == NULL ? NULL : sched_join_known(n->join);
     if (map != NULL)
-        sched_peer_lanes_set(n->peers, n->identity.id, !sched_join_may_vote(n->join), map, n->config);
+        sched_peer_lanes_set(n->peers, n->identity.id, !sched_join_may_vote(n->join),
+                             sched_join_refused(n->join, &map->c, n->identity.level), map, n->config);
     sched_joining_news(n);
     sched_cluster_map_unref(map);
 }

@@ -4,7 +4,6 @@
 #include "common/net/bus/bus_roster.h"
 #include "common/net/problems.h"
 #include "common/sys/clock.h"
-#include "common/wire/version.h"
 #include "scheduler/member/recovery.h"
 #include "scheduler/node/lease_watch.h"
 #include "scheduler/node/recovery.h"
@@ -142,7 +141,7 @@ static void look(uv_timer_t *t)
     sched_directory_hear(n->directory, n->identity.id, &report, now);
     /* After a cold start all are returning, and the first elections wait for their reports. */
     bool due = digest != r->digest || report.returning || pr_mono_since(now, r->told) >= TELL_MS;
-    if (due && map->c.feature_level >= WIRE_LEVEL_PLACEMENT) {
+    if (due) {
         r->digest = digest;
         r->told = now;
         tell(n, &map->c, report, now);

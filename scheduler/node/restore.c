@@ -128,8 +128,7 @@ static int limit_positions(void *data, struct stage *state, struct cmd_batch *ba
         PR_TRY(sched_journal_pause(state, r->shard, pr_clock_now().wall.ms, batch));
     if (r->shard == 0)
         PR_TRY(sched_by_volume_day_restore(state, pr_clock_now().wall, batch));
-    if (r->record.feature_level >= WIRE_LEVEL_RECOVERY)
-        PR_TRY(pr_events_jump(state, pr_clock_now().wall.ms, batch));
+    PR_TRY(pr_events_jump(state, pr_clock_now().wall.ms, batch));
     return sched_positions_limit(state, &r->end, batch);
 }
 
@@ -279,7 +278,7 @@ static int write_identity(const struct restoring *r)
     struct identity me = {.incarnation = r->self->incarnation,
                           .cluster_id = r->record.cluster_id,
                           .id = r->self->id,
-                          .level = r->record.feature_level > LEVEL_OF_0_3 ? r->record.feature_level : 0,
+                          .level = r->record.feature_level,
                           .added = !r->self->founder,
                           .started = r->self->founder,
                           .name = pr_strndup(r->self->name.ptr, r->self->name.len)};

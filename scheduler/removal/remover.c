@@ -5,7 +5,6 @@
 #include "common/base/alloc.h"
 #include "common/conf/tenant_terms.h"
 #include "common/net/problems.h"
-#include "common/wire/version.h"
 #include "scheduler/events/follower.h"
 #include "scheduler/removal/steps.h"
 #include "scheduler/shard/customers_node.h"
@@ -16,7 +15,6 @@ enum { OVERDUE_MS = 3 * 3600 * 1000, PROBLEM_MS = 30000 };
 struct remover {
     struct event_node node;
     struct cluster_map *(*cluster)(void *data);
-    _Atomic bool has_level;
     struct follower follower;
     struct pr_map progress; /* of the thread */
 };
@@ -106,7 +104,7 @@ static uint64_t work(void *data)
         x, {&x->node, x->follower.config, map, .zero = x->node.shards->of[0]}, x->progress, FOLLOWER_IDLE_MS};
     pr_map_init(&x->progress, 0);
     (void)!pr_rows_each(sched_shard_stage(t.base.zero), ROW_TOMBSTONE, "", on_tombstone, &t);
-    if (lacks_former_names(&x->node) && x->has_level)
+    if (lacks_former_names(&x->node))
         (void)!sched_removal_note_former_names(&t.base);
     pr_arena_fini(&t.base.arena);
     pr_map_fini_all(&t.earlier);
@@ -122,7 +120,7 @@ static bool note_any(void *data, const struct pr_row *row)
 }
 
 void sched_remover_tend(struct remover **x, struct event_node node, struct cluster_map *(*cluster)(void *data),
-                        struct pr_config *config, bool has_level)
+                        struct pr_config *config)
 {
     static const struct follower_ops ops = {.thread_name = "removal", .read = work};
     if (node.shards->homes == 0 || !sched_replicas_has(node.shards, 0))
@@ -133,8 +131,7 @@ void sched_remover_tend(struct remover **x, struct event_node node, struct clust
         (*x)->cluster = cluster;
         sched_follower_init(&(*x)->follower, &ops, *x, node.shards);
     }
-    (*x)->has_level = has_level;
-    bool wanted = has_level && lacks_former_names(&node);
+    bool wanted = lacks_former_names(&node);
     (void)!pr_rows_each(sched_shard_stage(node.shards->of[0]), ROW_TOMBSTONE, "", note_any, &wanted);
     if (sched_follower_tend(&(*x)->follower, config, wanted) && wanted)
         sched_follower_wake(&(*x)->follower);

@@ -7,10 +7,9 @@
 
 struct remover;
 
-/* Once a second, between enter and leave of the replicas. cluster: as in shard_options; it gets node.data.
- * has_level: WIRE_LEVEL_SERVICE may be used. */
+/* Once a second, between enter and leave of the replicas. cluster: as in shard_options; it gets node.data. */
 void sched_remover_tend(struct remover **x, struct event_node node, struct cluster_map *(*cluster)(void *data),
-                        struct pr_config *config, bool has_level);
+                        struct pr_config *config);
 /* NULL is a no-op. */
 void sched_remover_stop(struct remover *x);
 

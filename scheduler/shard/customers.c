@@ -10,7 +10,7 @@
 #include "scheduler/storage/queue/customer_read.h"
 #include "scheduler/storage/queue/customer_rows.h"
 
-enum { LOOK_AGAIN_MS = 100, LED_WITHIN_MS = 1900, LEVEL_WAIT_MS = 5000, HOLDERS_MAX = 8 };
+enum { ROW_WAIT_MS = 5000, LOOK_AGAIN_MS = 100, LED_WITHIN_MS = 1900, HOLDERS_MAX = 8 };
 
 struct customers {
     struct replicas *replicas;
@@ -207,17 +207,6 @@ bool sched_customers_await_fresh(struct customers *c)
     }
 }
 
-int sched_customers_await_level(struct customers *c)
-{
-    pr_mono until = pr_mono_add(pr_clock_now().mono, LEVEL_WAIT_MS);
-    for (struct customers_facts f; !(f = sched_customers_facts(c)).has_level;) {
-        int rc = c == NULL ? PR_ETIMEOUT : await_more(c, f.applied, until);
-        if (rc != 0)
-            return f.state == FRESHNESS_CURRENT ? PR_EVERSION : PR_EAGAIN;
-    }
-    return 0;
-}
-
 static int await_outcome(struct customers *c, const struct cmd_token *token, pr_mono until, struct cust_outcome *ret)
 {
     for (;;) {
@@ -235,7 +224,6 @@ int sched_customers_commit_heard(struct customers *c, const struct cust_change *
     struct pr_buf encoded = {0};
     if (writes == NULL)
         return PR_EAGAIN;
-    PR_TRY(sched_customers_await_level(c));
     struct pr_now now = pr_clock_now();
     int rc = encode(changes, n, &encoded);
     struct cmd command = {.type = CMD_CUSTOMERS,
@@ -246,7 +234,7 @@ int sched_customers_commit_heard(struct customers *c, const struct cust_change *
     pr_buf_fini(&encoded);
     if (rc == 0)
         return await_outcome(c, &command.customers.token, pr_mono_add(now.mono, timeout_ms), ret);
-    return rc == PR_ENOTLEADER ? PR_EVERSION : rc;
+    return rc;
 }
 
 int sched_customers_commit(struct customers *c, const struct cust_change *changes, size_t n, uint64_t timeout_ms,
@@ -269,7 +257,7 @@ static int write_holders(struct customers *c, struct pr_row old, struct pr_slice
             pr_arena_format(arena, "%.*s %.*s", PR_SLICE_ARG(row.holders.tenants), PR_SLICE_ARG(former));
     }
     struct writes *writes = *c->writes;
-    return writes == NULL ? PR_EAGAIN : sched_write_row(writes, 0, &row, LEVEL_WAIT_MS);
+    return writes == NULL ? PR_EAGAIN : sched_write_row(writes, 0, &row, ROW_WAIT_MS);
 }
 
 int sched_customers_note_holder(struct customers *c, const struct cust_object *domain)

@@ -33,13 +33,9 @@ bool sched_customers_are_fresh(struct customers *c);
 /* The same for letting a credential in, which needs a leader within the last two seconds. It may wait for one. */
 bool sched_customers_await_fresh(struct customers *c);
 
-/* PR_EVERSION: a scheduler is too old. It waits for some seconds, because a new cluster must first agree on its level.
- */
-PR_MUST_USE int sched_customers_await_level(struct customers *c);
-
 /* Makes all changes or none, in their order, and returns when this node's replica has them. It sets revision, created
  * and changed of the stored objects; an object may be named once. 0: ret->verdict says whether they were made.
- * PR_ETIMEOUT, PR_ECLOSED: they may be made all the same, but never twice. PR_EVERSION: a member is too old.
+ * PR_ETIMEOUT, PR_ECLOSED: they may be made all the same, but never twice.
  * PR_ETOOBIG: see CUST_OBJECT_MAX, CUST_CHANGES_MAX, CUST_COMMIT_MAX. PR_EINVAL: a name is empty, too long, has a NUL
  * or comes twice, or a secret is in clear. */
 PR_MUST_USE int sched_customers_commit(struct customers *c, const struct cust_change *changes, size_t n,

@@ -24,12 +24,9 @@ struct customers_facts {
     enum freshness_state state;
     uint64_t applied;
     struct cust_totals totals;
-    pr_mono led;      /* when it last heard a leader, or a little earlier */
-    bool has_level;   /* all schedulers know objects */
-    bool has_service; /* and WIRE_LEVEL_SERVICE */
-    bool has_refunds; /* and WIRE_LEVEL_REFUSALS */
-    bool was_usable;  /* at some time since it was started or rebuilt */
-    bool gone;        /* a single machine has lost the shard: it has no objects any more, and other mail must go on */
+    pr_mono led;     /* when it last heard a leader, or a little earlier */
+    bool was_usable; /* at some time since it was started or rebuilt */
+    bool gone;       /* a single machine has lost the shard: it has no objects any more, and other mail must go on */
 };
 void sched_customers_publish(struct customers *c, const struct customers_facts *facts);
 struct customers_facts sched_customers_facts(struct customers *c);

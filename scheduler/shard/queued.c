@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
-#include "common/wire/version.h"
 #include "scheduler/shard/customers_node.h"
 #include "scheduler/shard/limits/shard_zero.h"
 #include "scheduler/shard/replicas.h"
@@ -46,8 +45,7 @@ void sched_shard_index_tenants(struct shard *s)
     const struct cmd step = {.type = CMD_INDEX, .n_messages = INDEX_STEP};
     uint64_t cursor = pr_fsm_indexed(s->fsm);
     bool more = false;
-    if (cursor == UINT64_MAX || s->queued->indexing || !sched_shard_may_use(s, WIRE_LEVEL_SERVICE) ||
-        sched_shard_is_damaged(s))
+    if (cursor == UINT64_MAX || s->queued->indexing || sched_shard_is_damaged(s))
         return;
     /* Damage must show here: a command that cannot be applied would stop a single node. */
     if (pr_qread_messages(s->stage, &cursor, INDEX_STEP, pass_over, NULL, &more) == 0 &&

@@ -153,7 +153,6 @@ static void core_config(struct shard *s, struct sched_config *ret)
     for (size_t i = 0; i < ret->n_retry; i++)
         ret->retry_ms[i] = c->queue.retry_ms[i];
     ret->retry_transactional_ms = c->queue.retry_transactional_ms;
-    ret->probes = true;
     ret->retry_jitter_percent = c->queue.retry_jitter_percent;
     ret->hold_time_ms = c->queue.hold_time_ms;
     ret->seed = pr_rng_next(&s->rng);

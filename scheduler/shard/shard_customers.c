@@ -4,7 +4,6 @@
 #include "common/customers/copy.h"
 #include "common/customers/plan.h"
 #include "common/mail/heard.h"
-#include "common/wire/version.h"
 #include "scheduler/shard/customers_node.h"
 #include "scheduler/shard/limits/plan_reserve.h"
 #include "scheduler/shard/reports/shard_list.h"
@@ -59,12 +58,9 @@ static void publish(struct shard *s)
     struct customers_facts f = {.state = sched_shard_list_freshness(s),
                                 .applied = pr_fsm_applied(s->fsm),
                                 .led = last_led(s),
-                                .has_level = sched_shard_may_use(s, WIRE_LEVEL_CUSTOMERS),
-                                .has_service = sched_shard_may_use(s, WIRE_LEVEL_SERVICE),
-                                .has_refunds = sched_shard_may_use(s, WIRE_LEVEL_REFUSALS),
                                 .gone = s->o.to_peer == NULL && sched_shard_is_lost(s)};
     if (f.applied == c->facts.applied && f.state == c->facts.state && f.gone == c->facts.gone &&
-        f.has_level == c->facts.has_level && f.has_service == c->facts.has_service && f.led.ms <= c->facts.led.ms)
+        f.led.ms <= c->facts.led.ms)
         return;
     if (pr_customer_totals(s->stage, &f.totals) != 0)
         f.state = FRESHNESS_EMPTY;
@@ -182,10 +178,8 @@ void sched_shard_customers_write(struct shard *s, struct admin_request *r)
     static const struct waiter_ops ops = {.size = sizeof(struct admin_request *), .ended = sched_shard_admin_ended};
     struct admin_request *waiting = sched_admin_request_ref(r);
     struct cmd c = *r->command;
-    int rc = sched_shard_may_use(s, WIRE_LEVEL_CUSTOMERS) ? 0 : PR_EVERSION;
     c.customers.heard = with_times(s, c.customers.heard);
-    if (rc == 0)
-        rc = sched_shard_propose(s, &c, &ops, (void *)&waiting);
+    int rc = sched_shard_propose(s, &c, &ops, (void *)&waiting);
     if (rc != 0)
         sched_shard_admin_ended(s, (void *)&waiting, rc);
 }

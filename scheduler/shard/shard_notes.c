@@ -7,7 +7,6 @@
 #include "common/base/alloc.h"
 #include "common/delivery/tls_policy/sts.h"
 #include "common/delivery/tls_policy/tls_report.h"
-#include "common/wire/version.h"
 #include "scheduler/shard/reports/shard_suppress.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
@@ -188,9 +187,8 @@ void sched_shard_on_notes(struct shard *s, const struct peer *from, const struct
     bool deliverer = lane->role == WIRE_ROLE_DELIVERER;
     struct wire_msg out = {.type = WIRE_NOTES, .notes = {.shard = s->o.id, .term = s->term, .n = m->n_asked}};
     uint64_t now_ms = sched_shard_now(s).wall.ms;
-    out.notes.closed = !sched_shard_may_use(s, WIRE_LEVEL_NOTES);
     out.notes.items = pr_arena_alloc(&s->turn, m->n_asked * sizeof *out.notes.items);
-    for (size_t i = 0; i < m->n_learned && !out.notes.closed; i++)
+    for (size_t i = 0; i < m->n_learned; i++)
         if (is_about_tls(m->learned[i].key) == deliverer)
             sched_shard_note(s, m->learned[i].key, m->learned[i].value, m->learned[i].age_ms, m->learned[i].left_ms);
     for (size_t i = 0; i < m->n_asked; i++) {

@@ -1,5 +1,4 @@
 /* What the lanes are told about this shard. */
-#include "common/wire/version.h"
 #include "scheduler/shard/cluster/shard_life.h"
 #include "scheduler/shard/shard_customers.h"
 
@@ -27,7 +26,7 @@ void sched_shard_tell_bus_state(struct shard *s)
         .queued = pr_fsm_counters(s->fsm)->messages,
         .window_bytes = s->shares.window_bytes,
         .closed = !sched_shard_is_open(s),
-        .packs = sched_shard_may_use(s, WIRE_LEVEL_PACKING),
+        .packs = true,
     };
     p->customers = sched_shard_customers_state(s);
     if (s->map != NULL && s->map->c.n_places > 0)

@@ -3,7 +3,6 @@
 #include <stdio.h>
 
 #include "common/net/problems.h"
-#include "common/wire/version.h"
 #include "scheduler/core/watchdog.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_parts.h"
@@ -17,16 +16,6 @@ static bool has_reason(void *data, const struct sched_dest_ref *dest)
     const struct pr_conf_source *source = pr_config_source_named(s->config, dest->pool);
     return (source != NULL && source->spent != NULL) ||
            sched_stop_book_has(s->o.stops, s->config, dest->destination, dest->pool);
-}
-
-/* Older gates and deliverers give no reasons, so every back-off would look like stuck mail. */
-static bool all_can_explain(const struct shard *s)
-{
-    size_t it = 0;
-    for (const struct lane_facts *l; (l = sched_shard_next_deliverer(s, &it)) != NULL;)
-        if (!l->explains)
-            return false;
-    return sched_shard_may_use(s, WIRE_LEVEL_ISOLATION);
 }
 
 static void describe(const struct sched_stuck *x, struct pr_buf *out)
@@ -47,8 +36,6 @@ static void describe(const struct sched_stuck *x, struct pr_buf *out)
 static void second(struct shard *s)
 {
     struct sched_stuck stuck;
-    if (!all_can_explain(s))
-        return;
     sched_watch(s->sched, sched_shard_now(s), has_reason, s, &stuck);
     if (stuck.paths == 0 && stuck.held == 0)
         return;

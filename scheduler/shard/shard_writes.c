@@ -44,7 +44,6 @@ static uint64_t self(const struct shard *s) { return pr_wire_member_of(s->o.raft
 static void send_to(struct shard *s, uint64_t member, uint32_t shard, struct wire_peer_msg *m)
 {
     struct pr_buf frame = {0};
-    m->level = WIRE_LEVEL_PLACEMENT;
     pr_wire_peer_encode(m, &frame);
     s->o.to_peer(s->o.data, member, PR_PEER_RAFT, shard, pr_buf_slice(&frame));
     pr_buf_fini(&frame);
@@ -184,9 +183,6 @@ static void write_came(struct shard *s, uint64_t from, struct wire_peer_msg *m)
             take(s, from, w, &a);
         else
             answer(s, from, &a);
-    } else if (from == HERE && !sched_shard_may_use(s, WIRE_LEVEL_PLACEMENT)) {
-        a.outcome = WIRE_WRITTEN_NOT_LEADER;
-        answer(s, from, &a);
     } else if (!m->relayed && leader != 0 && leader != self(s)) {
         m->relayed = true;
         send_to(s, leader, s->o.id, m);

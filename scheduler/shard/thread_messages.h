@@ -30,9 +30,6 @@ struct lane_facts {
     uint64_t boot_id;
     uint32_t lane;
     uint32_t max_jobs;
-    uint32_t level; /* its feature level */
-    bool fetches;
-    bool explains; /* it answers asks_why of a demand */
     bool late, slow; /* of a deliverer (scheduler/bus/bus_slow.c); LANE_UP is repeated when they change */
     struct peer control;
     uint8_t node_len;

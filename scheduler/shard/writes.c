@@ -68,7 +68,7 @@ static uint64_t receiver(const struct write *w)
     const struct writes_options *o = &w->all->o;
     struct cluster_map *map = o->cluster(o->data);
     uint64_t to = o->member;
-    if (map != NULL && map->c.feature_level >= WIRE_LEVEL_PLACEMENT) {
+    if (map != NULL) {
         uint64_t hosts[WIRE_MEMBERS_MAX];
         size_t n = sched_cluster_hosts(&map->c, w->shard, hosts);
         to = o->leader(o->data, w->shard);
@@ -95,8 +95,7 @@ static void send_write(const struct write *w, const struct wire_peer_write *m)
     const struct writes_options *o = &w->all->o;
     struct pr_buf frame = {0};
     uint64_t to = w->member != 0 ? w->member : receiver(w);
-    pr_wire_peer_encode(&(struct wire_peer_msg){.type = WIRE_PEER_WRITE, .level = WIRE_LEVEL_PLACEMENT, .write = *m},
-                        &frame);
+    pr_wire_peer_encode(&(struct wire_peer_msg){.type = WIRE_PEER_WRITE, .write = *m}, &frame);
     if (to == o->member)
         post(w->all, w->shard, SHARD_POST_QUOTA, pr_buf_slice(&frame));
     else if (to != 0)
@@ -234,7 +233,7 @@ int sched_write_row(struct writes *all, uint32_t shard, const struct pr_row *row
 
 static void take_answer(struct write *w, const struct wire_peer_written *answer)
 {
-    static const int statuses[WIRE_WRITTEN_NR] = {[WIRE_WRITTEN_NOT_LEADER] = PR_ENOTLEADER,
+    static const int statuses[WIRE_WRITTEN_NR] = {[WIRE_WRITTEN_UNUSED] = PR_EPARSE,
                                                   [WIRE_WRITTEN_TOO_NEW] = PR_EVERSION,
                                                   [WIRE_WRITTEN_TOO_BIG] = PR_ETOOBIG,
                                                   [WIRE_WRITTEN_INVALID] = PR_EPARSE};

@@ -5,8 +5,8 @@
  * ended. After a change of leader it may be committed a second time; a HEARD or CUSTOMERS then has no effect.
  *
  * Owns: a copy of each command. Thread: any; a write belongs to one thread at a time.
- * Errors: PR_ETIMEOUT, PR_ECLOSED: it may be committed all the same; PR_ENOTLEADER: another node leads, and the cluster
- * is below WIRE_LEVEL_PLACEMENT; PR_EVERSION: a member is too old for the command; PR_ETOOBIG; PR_EPARSE. */
+ * Errors: PR_ETIMEOUT, PR_ECLOSED: it may be committed all the same; PR_EVERSION: the leader does not know
+ * the command; PR_ETOOBIG; PR_EPARSE. */
 #ifndef PR_SCHEDULER_SHARD_WRITES_H
 #define PR_SCHEDULER_SHARD_WRITES_H
 
@@ -16,7 +16,7 @@
 
 struct write;
 
-/* From WIRE_LEVEL_OUTCOMES on, a write may also be the PART or ENQUEUE of mail from a backup. The leader chooses the
+/* A write may also be the PART or ENQUEUE of mail from a backup. The leader chooses the
  * ids: a body_id other than 0 stands for this node's latest upload, and msg_id is 0 or WRITE_ON_HOLD. */
 enum { WRITE_ON_HOLD = 1 };
 
@@ -48,7 +48,7 @@ struct write_wish {
     uint64_t timeout_ms;
     const struct shard *wake; /* gets a turn when the answer has come; may be NULL */
     /* Not 0: only asks this member's replica of shard 0 for its index. It answers when it has applied `awaited`, or
-     * cannot soon. One before 0.5.0 passes the command on to the leader instead. */
+     * cannot soon. */
     uint64_t member, awaited;
 };
 struct write *sched_write_start(struct writes *all, const struct write_wish *wish);

@@ -6,7 +6,6 @@
 #include "common/base/alloc.h"
 #include "common/base/map.h"
 #include "common/wire/key_owners.h"
-#include "common/wire/version.h"
 
 enum {
     GAP_MS = LEASES_LAST_MS + LEASES_LENT_MS, /* from the last lease for one gate to the first for another */
@@ -317,8 +316,7 @@ bool sched_leases_step(struct leases *l, uint64_t self, const struct wire_cluste
     l->self = self;
     l->n_homes = c->n_homes;
     note_members(l, c);
-    l->needs_leases = c->feature_level >= WIRE_LEVEL_RECOVERY && c->n_places > 0 && l->staying >= LEASES_MEMBERS_MIN &&
-                      !pr_wire_is_minority(c);
+    l->needs_leases = c->n_places > 0 && l->staying >= LEASES_MEMBERS_MIN && !pr_wire_is_minority(c);
     l->limits_too = l->needs_leases && c->stand_ins;
     for (uint32_t s = 0; s < pr_wire_shards_end(c); s++) {
         if (pr_bits_has(led, s))

@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "scheduler/storage/queue/rows.h"
 
-enum { VERSION = 1, VERSION_HEED = 2 /* only for what is no plain silence, so that older versions read those */, TEXT_MAX = 1024 };
+enum { VERSION = 1, VERSION_HEED = 2 /* only for what is no plain silence */, TEXT_MAX = 1024 };
 
 void sched_silence_slow_down(const struct mail_heed *asked, struct pr_rate *rate)
 {

@@ -1,5 +1,5 @@
 /* silence.h - silences that remote hosts have asked for, as they are stored: rows of the gate's column family, in the shard whose gate
- * keeps the destination. One refusal makes one row; it survives a change of leader. Older versions leave these rows alone.
+ * keeps the destination. One refusal makes one row; it survives a change of leader.
  *
  * Owns: a list owns copies of its entries. Thread: one at a time. Errors: PR_EPARSE, PR_EVERSION, those of the store. */
 #ifndef PR_SCHEDULER_SHARD_SILENCE_H

@@ -39,7 +39,7 @@ struct suspension {
     struct pr_slice by, reason;
     struct pr_slice limits; /* for limits: the replacements, written like settings of limits[]: "connections=2 rate=10/min" */
 };
-/* From WIRE_LEVEL_STATISTICS on, the suspension of a tenant or campaign may let some mail pass. Its `limits` then say which. */
+/* The suspension of a tenant or campaign may let some mail pass. Its `limits` then say which. */
 struct suspension_leeway {
     bool transactional;
     struct pr_rate rate; /* of the other mail; 0: it waits */
@@ -49,8 +49,8 @@ struct suspension_leeway sched_suspension_leeway(struct pr_slice limits);
 void sched_suspension_leeway_text(const struct suspension_leeway *l, struct pr_buf *out);
 /* Appends what people call it: "acme", "spring-sale", "spring-sale of acme". */
 void sched_suspension_say(enum suspension_scope scope, struct pr_slice name, struct pr_buf *out);
-/* The guard's suspension of a tenant or campaign has a name of its own, so that an operator's can exist beside it. Before
- * WIRE_LEVEL_SERVICE only the author tells them apart. */
+/* The guard's suspension of a tenant or campaign has a name of its own, so that an operator's can exist beside it. In rows
+ * of 0.3.0 only the author tells them apart. */
 #define SUSPENSION_GUARD PR_SLICE_LIT("reputation guard")
 enum suspension_origin { SUSPENSION_BY_OPERATOR, SUSPENSION_BY_GUARD, SUSPENSION_ORIGIN_NR };
 extern const char *const sched_suspension_origins[SUSPENSION_ORIGIN_NR];

@@ -2,7 +2,7 @@
  *
  * Idempotency keys while shards open and close, in steps of a second. The planner, the rules of the shards and the
  * books of the ingresses are real. Each shard and ingress learns of the record at its own pace, at times for longer
- * than a move takes; shards are cut off and fenced; an ingress of 0.2.0 comes and goes; frames are lost; clients repeat
+ * than a move takes; shards are cut off and fenced; frames are lost; clients repeat
  * their keys at any ingress.
  *
  * Checked: no key is stored twice within the time that tokens are remembered. After the faults every message is taken
@@ -13,12 +13,11 @@
 
 #include "common/base/alloc.h"
 #include "common/wire/key_owners.h"
-#include "common/wire/version.h"
 #include "ingress/cluster/handover.h"
 #include "scheduler/member/key_moves.h"
 #include "scheduler/shard/mail/shard_elsewhere.h"
 
-enum { HOMES = 3, SHARDS = 7, INGRESSES = 3, OLD = 0, LEVEL_OF_0_2 = 9, KEYS = 150, UPLOADS = 8 };
+enum { HOMES = 3, SHARDS = 7, INGRESSES = 3, KEYS = 150, UPLOADS = 8 };
 enum { PATIENCE_S = 30, LAG_MAX_S = 1200, FAULTS_S = 3600, CALM_S = 3 * 700, SAMPLES = 700 };
 
 struct client_key {
@@ -53,10 +52,9 @@ struct replica {
 struct world {
     uint64_t seed, now_s;
     struct pr_rng rng;
-    bool faults, old_connected;
+    bool faults;
     struct plan plan;
     struct wire_place places[SHARDS];
-    struct lane_facts lanes[INGRESSES];
     struct replica replicas[SHARDS];
     struct ingress ingresses[INGRESSES];
     struct client_key keys[KEYS];
@@ -101,7 +99,6 @@ static void spread_record(struct world *w)
         struct wire_place *place = &w->places[pr_rng_below(&w->rng, SHARDS - 1)];
         place->life = place->life == WIRE_SHARD_OPEN ? WIRE_SHARD_CLOSED : WIRE_SHARD_OPEN;
     }
-    w->old_connected = w->faults && w->old_connected != fault(w, w->old_connected ? 200 : 3000);
     p->now.ms = w->now_s * 1000;
     p->c.revision++;
     for (uint32_t s = 0; s < SHARDS; s++)
@@ -110,9 +107,9 @@ static void spread_record(struct world *w)
     for (struct replica *r = w->replicas; r < w->replicas + SHARDS; r++) {
         if (hears(w, &r->deaf_until_s))
             r->map.c = p->c;
-        r->report = (struct wire_shard_report){.revision = r->map.c.revision, .old_lanes = w->old_connected};
+        r->report = (struct wire_shard_report){.revision = r->map.c.revision};
     }
-    for (struct ingress *in = w->ingresses + OLD + 1; in < w->ingresses + INGRESSES; in++)
+    for (struct ingress *in = w->ingresses; in < w->ingresses + INGRESSES; in++)
         if (hears(w, &in->deaf_until_s))
             in->owners = p->c.key_owners;
 }
@@ -120,7 +117,6 @@ static void spread_record(struct world *w)
 static enum ing_answer hand_over(struct world *w, struct ingress *in, struct upload *u)
 {
     const struct shard *s = &w->replicas[u->item.shard].shard;
-    const struct peer from = {.lane_id = (uint32_t)(in - w->ingresses) + 1};
     const struct wire_enqueue_item it = {.token = u->key->token,
                                          .request = 1,
                                          .only_asks = u->item.asking,
@@ -128,8 +124,8 @@ static enum ing_answer hand_over(struct world *w, struct ingress *in, struct upl
     bool remembered = u->key->stored_s != 0 && (w->now_s - u->key->stored_s) * 1000 <= FSM_DEDUP_MS;
     if (remembered && u->key->shard == s->o.id)
         return ING_ANSWER_OK;
-    if (!sched_shard_takes(s, &from, &it))
-        return sched_shard_why_not(s, &from, &it) == WIRE_ACK_BUSY ? ING_ANSWER_BUSY : ING_ANSWER_ELSEWHERE;
+    if (!sched_shard_takes(s, &it))
+        return sched_shard_why_not(s, &it) == WIRE_ACK_BUSY ? ING_ANSWER_BUSY : ING_ANSWER_ELSEWHERE;
     if (s->map->c.revision < w->replicas[s->o.id].keys_revision)
         return ING_ANSWER_BUSY;
     check(w, !remembered, "a key is stored twice");
@@ -189,16 +185,12 @@ static void begin(struct world *w)
     for (uint32_t i = 0; i < INGRESSES; i++) {
         ing_book_init(&w->ingresses[i].book, w->seed);
         w->ingresses[i].book.key_route = key_route;
-        w->lanes[i].level = i == OLD ? LEVEL_OF_0_2 : WIRE_LEVEL_PLACEMENT;
     }
     for (uint32_t s = 0; s < SHARDS; s++) {
         struct replica *r = &w->replicas[s];
         r->map.c = w->plan.c;
         r->shard.map = &r->map;
         r->shard.o = (struct shard_options){.id = s, .n_homes = HOMES};
-        pr_map_init(&r->shard.lanes, 1);
-        for (uint32_t i = 0; i < INGRESSES; i++)
-            (void)pr_map_put(&r->shard.lanes, i + 1, &w->lanes[i]);
         w->plan.reports[s] = &r->report;
     }
     for (size_t i = 0; i < KEYS; i++)
@@ -207,7 +199,7 @@ static void begin(struct world *w)
 
 static void check_shares(struct world *w)
 {
-    struct ingress *in = &w->ingresses[OLD + 1];
+    struct ingress *in = &w->ingresses[0];
     unsigned open = 0;
     memset(w->stored, 0, sizeof w->stored);
     for (unsigned i = 0; i < SAMPLES; i++) {
@@ -231,14 +223,12 @@ static void run(uint64_t seed)
         w->faults = w->now_s < FAULTS_S;
         spread_record(w);
         for (unsigned i = 0; w->now_s <= FAULTS_S + PATIENCE_S && i < INGRESSES; i++) {
-            if (w->faults && (i != OLD || w->old_connected))
+            if (w->faults)
                 submit(w, &w->ingresses[i], true);
             run_ingress(w, &w->ingresses[i]);
         }
     }
     check_shares(w);
-    for (uint32_t s = 0; s < SHARDS; s++)
-        pr_map_fini(&w->replicas[s].shard.lanes);
     pr_free(w);
 }
 

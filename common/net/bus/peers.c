@@ -52,6 +52,7 @@ struct peer {
     struct pr_bus *lanes[PR_PEER_CHANNEL_NR];
     struct account *accounts[PR_PEER_CHANNEL_NR];
     bool listed;    /* it is in the list that pr_peers_set is applying */
+    bool refused;   /* under lock */
     uint32_t level; /* under lock: the level that it last sent; 0: never heard */
 };
 
@@ -121,6 +122,10 @@ static struct account *reserve(struct pr_peers *p, uint64_t to, enum pr_peer_cha
     }
     if (peer == NULL) {
         p->counts.dropped[PR_PEER_DROP_UNKNOWN]++;
+        return NULL;
+    }
+    if (peer->refused) {
+        p->counts.dropped[PR_PEER_DROP_VERSION]++;
         return NULL;
     }
     struct account *a = peer->accounts[channel];
@@ -249,7 +254,7 @@ static enum pr_peer_drop check(struct pr_peers *p, const struct pr_bus_msg *m, e
         (!pr_bus_msg_sender(m, &role, &node) || role != PR_ROLE_SCHEDULER || !pr_slice_eq_str(node, from->name)))
         return PR_PEER_DROP_SPOOFED;
     from->level = h->level;
-    return PR_PEER_DROP_NR;
+    return from->refused ? PR_PEER_DROP_VERSION : PR_PEER_DROP_NR;
 }
 
 static void report_spoofed(struct pr_peers *p, const struct pr_bus_msg *m)
@@ -475,10 +480,13 @@ void pr_peers_set(struct pr_peers *p, uint64_t cluster_id, uint64_t self, const 
     }
     drop_others(p);
     for (size_t i = 0; i < n; i++) {
-        if (pr_map_get(&p->by_id, list[i].id) != NULL || list[i].id == self || list[i].id == 0)
+        if (list[i].id == self || list[i].id == 0)
             continue;
-        struct peer *peer = peer_new(p, &list[i]);
+        struct peer *peer = pr_map_get(&p->by_id, list[i].id);
+        if (peer == NULL)
+            peer = peer_new(p, &list[i]);
         pthread_mutex_lock(&p->lock);
+        peer->refused = list[i].refused;
         (void)pr_map_put(&p->by_id, peer->id, peer);
         pthread_mutex_unlock(&p->lock);
     }

@@ -61,6 +61,7 @@ struct pr_peer {
     const char *address;       /* peer_address */
     const char *bulk_address;  /* NULL: nothing is sent on PR_PEER_BULK */
     const char *key;           /* public key of the node; NULL or "": the lanes are not secured */
+    bool refused;              /* because of its version: its key is admitted, but no frame is sent or accepted */
 };
 
 struct pr_peers;
@@ -89,7 +90,7 @@ enum pr_peer_drop {
     PR_PEER_DROP_UNKNOWN,   /* its sender or receiver is not in the list */
     PR_PEER_DROP_SPOOFED,   /* `from` is not the node of the key */
     PR_PEER_DROP_MALFORMED, /* header, size */
-    PR_PEER_DROP_VERSION,   /* unknown header version */
+    PR_PEER_DROP_VERSION,   /* unknown header version, or a refused peer */
     PR_PEER_DROP_CLUSTER,   /* another cluster, or for another node */
     PR_PEER_DROP_NR,
 };

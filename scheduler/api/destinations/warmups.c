@@ -16,6 +16,7 @@ struct budget {
 bool sched_api_read_budget(struct node *n, const struct pr_config *c, const char *source, const struct pr_warmup *w,
                            struct forecast_budget *ret)
 {
+    (void)c;
     struct pr_arena arena = {0};
     struct pr_row row = {ROW_WARMUP, .name = pr_arena_format(&arena, "%s/%.*s", source, PR_SLICE_ARG(w->budget))};
     uint32_t shard = pr_wire_gate_shard(row.name, n->replicas.homes);
@@ -24,7 +25,7 @@ bool sched_api_read_budget(struct node *n, const struct pr_config *c, const char
         shard = 0;
     }
     bool found = sched_replicas_has(&n->replicas, shard);
-    *ret = (struct forecast_budget){.calendar = sched_calendar_of(c, w, sched_by_volume_day(&n->replicas))};
+    *ret = (struct forecast_budget){.calendar = sched_calendar_of(w, sched_by_volume_day(&n->replicas))};
     if (found && pr_row_read(sched_shard_stage(n->replicas.of[shard]), &row, &arena) == 0)
         found = sched_warmup_decode(row.bytes, &ret->record) == 0;
     (void)sched_warmup_advance(&ret->record, &ret->calendar, pr_clock_now().wall);

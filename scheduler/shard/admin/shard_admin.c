@@ -2,7 +2,6 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/routing_key.h"
-#include "common/wire/version.h"
 #include "scheduler/shard/admin/shard_actions.h"
 #include "scheduler/shard/cluster/shard_cluster.h"
 #include "scheduler/shard/limits/shard_blocked.h"
@@ -100,16 +99,15 @@ static void find_where(struct shard *s, struct admin_request *r)
 
 static const struct {
     void (*start)(struct shard *s, struct admin_request *r); /* finishes the request, now or later */
-    uint32_t level;                                          /* that all members must have; 0: none */
     bool on_followers;
 } actions[ADMIN_ACTION_NR] = {
     [ADMIN_RETRY] = {.start = sched_shard_act},
     [ADMIN_HOLD] = {.start = sched_shard_act},
     [ADMIN_RELEASE] = {.start = sched_shard_act},
     [ADMIN_DELETE] = {.start = sched_shard_act},
-    [ADMIN_BOUNCE] = {.start = sched_shard_act, .level = WIRE_LEVEL_REPLACE},
-    [ADMIN_REDIRECT] = {.start = sched_shard_act, .level = WIRE_LEVEL_REPLACE},
-    [ADMIN_REQUEUE] = {.start = sched_shard_act, .level = WIRE_LEVEL_REPLACE},
+    [ADMIN_BOUNCE] = {.start = sched_shard_act},
+    [ADMIN_REDIRECT] = {.start = sched_shard_act},
+    [ADMIN_REQUEUE] = {.start = sched_shard_act},
     [ADMIN_FLUSH] = {.start = flush},
     [ADMIN_SUSPEND] = {.start = sched_shard_suspend_edit},
     [ADMIN_RESUME] = {.start = sched_shard_suspend_edit},
@@ -130,8 +128,6 @@ void sched_shard_on_admin(struct shard *s, struct admin_request *r)
 {
     if (!s->leading && !actions[r->action].on_followers)
         sched_shard_admin_finish(r, PR_ENOTLEADER);
-    else if (actions[r->action].level != 0 && !sched_shard_may_use(s, actions[r->action].level))
-        sched_shard_admin_finish(r, PR_EVERSION);
     else
         actions[r->action].start(s, r);
 }

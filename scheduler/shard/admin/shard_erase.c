@@ -2,7 +2,6 @@
 
 #include "common/mail/mentions.h"
 #include "common/pack/pack.h"
-#include "common/wire/version.h"
 #include "scheduler/shard/limits/shard_silence.h"
 #include "scheduler/shard/reports/shard_history.h"
 #include "scheduler/shard/shard_batch.h"
@@ -21,8 +20,6 @@ static int propose(struct shard *s, struct admin_request *r)
         .size = sizeof(struct admin_request *), .caused = caused, .ended = sched_shard_admin_ended};
     struct cmd c = *r->command;
     struct wire_edit e;
-    if (!sched_shard_may_use(s, WIRE_LEVEL_SERVICE))
-        return PR_EVERSION;
     if (c.type == CMD_DICTIONARY)
         c.dictionary.body_id = sched_shard_next_id(s, sched_shard_now(s).wall);
     if (c.type == CMD_ERASE) {

@@ -2,7 +2,6 @@
  * also writes into the record what members say of their addresses, keys and zones. One edit at a time, by the same
  * rules as an operator's. */
 #include "common/base/alloc.h"
-#include "common/wire/version.h"
 #include "scheduler/member/access.h"
 #include "scheduler/member/join.h"
 #include "scheduler/shard/cluster/shard_cluster.h"
@@ -74,7 +73,7 @@ static bool find_outdated(struct shard *s, struct admin_request *r)
 static void second(struct shard *s)
 {
     struct admin_request *r = s->admit->edit;
-    if (s->o.id != 0 || s->o.outdated == NULL || s->map == NULL || s->map->c.feature_level < WIRE_LEVEL_PLACEMENT)
+    if (s->o.id != 0 || s->o.outdated == NULL || s->map == NULL)
         return;
     if (r != NULL && !r->done) /* only this thread finishes it */
         return;

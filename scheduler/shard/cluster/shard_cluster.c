@@ -89,7 +89,8 @@ static void copy_record(struct shard *s, const struct wire_cluster *c)
     propose_record(s, c, NULL);
 }
 
-/* Shard 0: allows the features that all members support. */
+/* Shard 0: allows the features that all members support. An older record rises without waiting for a member that is
+ * down, because the shards write at WIRE_LEVEL_OLDEST anyway. */
 static void raise_level(struct shard *s)
 {
     uint32_t levels[WIRE_MEMBERS_MAX];
@@ -98,7 +99,7 @@ static void raise_level(struct shard *s)
     struct wire_cluster next = s->map->c;
     for (size_t i = 0; i < next.n; i++)
         levels[i] = s->o.level(s->o.data, next.members[i].id);
-    next.feature_level = pr_wire_cluster_level(next.feature_level, levels, next.n);
+    next.feature_level = pr_wire_cluster_level(PR_MAX(next.feature_level, (uint32_t)WIRE_LEVEL_OLDEST), levels, next.n);
     if (next.feature_level == s->map->c.feature_level)
         return;
     next.revision++;
@@ -313,8 +314,6 @@ static void name_silent_members(struct shard *s)
 
 static void watch(struct shard *s)
 {
-    if (s->raft != NULL && sched_shard_may_use(s, WIRE_LEVEL_LOG))
-        pr_raft_host_write_ahead(s->raft);
     if (lone(s))
         return;
     read_record(s);

@@ -4,7 +4,6 @@
  * so once its log is empty and its heir has its balances, it may retire. */
 #include "scheduler/shard/cluster/shard_life.h"
 
-#include "common/wire/version.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"
@@ -48,12 +47,8 @@ void sched_shard_life_report(const struct shard *s, struct wire_shard_report *r)
 {
     const struct wire_place *place = place_of(s);
     bool current = place != NULL && place->life_since == s->life->life_since;
-    size_t it = 0;
     r->may_seal = current && s->life->may_seal;
     r->may_retire = current && s->life->may_retire;
-    r->old_lanes = false;
-    for (const struct lane_facts *l; (l = pr_map_next(&s->lanes, &it, NULL)) != NULL;)
-        r->old_lanes = r->old_lanes || l->level < WIRE_LEVEL_PLACEMENT;
 }
 
 static bool on_origin(void *data, const struct event *e)

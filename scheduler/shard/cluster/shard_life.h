@@ -9,7 +9,7 @@
 bool sched_shard_is_open(const struct shard *s);
 /* True: it takes no heard events either. */
 bool sched_shard_is_sealed(const struct shard *s);
-/* For the leader: sets old_lanes, may_seal and may_retire. */
+/* For the leader: sets may_seal and may_retire. */
 void sched_shard_life_report(const struct shard *s, struct wire_shard_report *r);
 
 #endif

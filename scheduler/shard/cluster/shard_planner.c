@@ -2,7 +2,6 @@
 
 #include "common/base/alloc.h"
 #include "common/net/problems.h"
-#include "common/wire/version.h"
 #include "scheduler/member/key_moves.h"
 #include "scheduler/member/planner.h"
 #include "scheduler/member/recovery.h"
@@ -20,7 +19,6 @@ struct shard_planner {
     uint64_t next_id, first_new; /* ids from first_new on were given at about new_since */
     pr_mono new_since;
     uint64_t balanced;
-    bool held_back; /* by old lanes; logged */
 };
 
 static void init(struct shard *s) { s->planner->started = pr_clock_now().mono; }
@@ -126,15 +124,6 @@ static void log_lives(struct shard *s, const struct wire_cluster *next)
     }
 }
 
-static void log_old_lanes(struct shard *s, const struct plan *p)
-{
-    bool held_back = sched_plan_has_old_lanes(p) && sched_plan_holders(&p->c) > p->c.copies;
-    if (held_back && !s->planner->held_back)
-        pr_warn(s->o.log, "shards_not_added",
-                PR_S("hint", "an ingress or deliverer of an older version is connected; upgrade it"));
-    s->planner->held_back = held_back;
-}
-
 static void note_lost(struct shard *s, struct plan *p)
 {
     uint64_t after_ms = p->heal_after_ms == 0 ? KEYS_LOST_MS : PR_MIN(p->heal_after_ms, (uint64_t)KEYS_LOST_MS);
@@ -153,7 +142,7 @@ static void note_lost(struct shard *s, struct plan *p)
 /* From then on a scheduler delivers only while it reaches half of the members. */
 static void allow_stand_ins(struct plan *p)
 {
-    if (p->c.stand_ins || p->c.feature_level < WIRE_LEVEL_RECOVERY || p->c.n < LEASES_MEMBERS_MIN)
+    if (p->c.stand_ins || p->c.n < LEASES_MEMBERS_MIN)
         return;
     p->c.stand_ins = p->changed = true;
 }
@@ -169,7 +158,6 @@ const struct wire_cluster *sched_shard_planner_next(struct shard *s)
     sched_planner_step(p, s->config->queue.copies);
     allow_stand_ins(p);
     p->changed |= sched_recovery_end_minority(s->o.directory, &p->c, pr_clock_now().mono, p->arena);
-    log_old_lanes(s, p);
     if (!p->changed && sched_placement_is_balanced(p))
         s->planner->balanced = s->map->c.revision;
     if (!p->changed)

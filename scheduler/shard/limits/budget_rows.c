@@ -13,9 +13,8 @@ uint64_t sched_by_volume_day(struct replicas *r)
     return day;
 }
 
-struct quota_calendar sched_calendar_of(const struct pr_config *c, const struct pr_warmup *w, uint64_t by_volume_day)
+struct quota_calendar sched_calendar_of(const struct pr_warmup *w, uint64_t by_volume_day)
 {
-    (void)c;
     return (struct quota_calendar){.days = w->days,
                                    .n_days = w->n_days,
                                    .first_day = w->first_day,

@@ -17,7 +17,7 @@ extern const struct shard_part sched_shard_budget_rows_part;
 uint64_t sched_by_volume_day(struct replicas *r);
 /* Adds that row to the first entry of a restored shard 0, if the backup lacks it. */
 PR_MUST_USE int sched_by_volume_day_restore(struct stage *state, pr_wall now, struct cmd_batch *batch);
-struct quota_calendar sched_calendar_of(const struct pr_config *c, const struct pr_warmup *w, uint64_t by_volume_day);
+struct quota_calendar sched_calendar_of(const struct pr_warmup *w, uint64_t by_volume_day);
 /* Updates the copy of this ROW_WARMUP; data is the shard. A write may be lost, so call it again now and then. */
 bool sched_shard_copy_budget(void *data, const struct pr_row *row);
 

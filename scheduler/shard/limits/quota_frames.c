@@ -1,7 +1,6 @@
 #include "scheduler/shard/limits/quota_frames.h"
 
 #include "common/base/alloc.h"
-#include "common/wire/version.h"
 
 void sched_shard_quota_post(struct shard *s, uint32_t shard, struct pr_slice frame)
 {
@@ -15,7 +14,6 @@ void sched_shard_quota_post(struct shard *s, uint32_t shard, struct pr_slice fra
 void sched_shard_quota_send(struct shard *s, uint64_t member, uint32_t shard, struct wire_peer_msg *f)
 {
     struct pr_buf out = {0};
-    f->level = WIRE_LEVEL_TYPED_FRAMES;
     pr_wire_peer_encode(f, &out);
     if (member == 0 || member == pr_wire_member_of(s->o.raft_id))
         sched_shard_quota_post(s, shard, pr_buf_slice(&out));

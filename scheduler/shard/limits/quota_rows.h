@@ -2,8 +2,7 @@
  *
  *   "budget/NAME"           a tenant's quota: length of the period, its number, messages
  *   "warmup/SOURCE/BUDGET"  a warm-up budget: struct warmup_record
- *   "lent/N"                upper bounds of what shard N may have (scheduler/core/quota_bounds.h), from
- * WIRE_LEVEL_ISOLATION on
+ *   "lent/N"                upper bounds of what shard N may have (scheduler/core/quota_bounds.h)
  *
  * Thread: the shard's. */
 #ifndef PR_SCHEDULER_SHARD_QUOTA_ROWS_H

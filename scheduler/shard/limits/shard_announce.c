@@ -4,7 +4,6 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/heard.h"
-#include "common/wire/version.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_parts.h"
@@ -52,10 +51,7 @@ static void remember(struct shard_announce *a, struct pr_slice tenant, uint64_t 
                         : pr_map_put_str(&a->ends, tenant, pr_memdup(&end_ms, sizeof end_ms)));
 }
 
-static bool announces(const struct shard *s)
-{
-    return s->o.id == 0 && s->leading && sched_shard_may_use(s, WIRE_LEVEL_SERVICE);
-}
+static bool announces(const struct shard *s) { return s->o.id == 0 && s->leading; }
 
 void sched_shard_announce(struct shard *s, struct pr_slice tenant)
 {

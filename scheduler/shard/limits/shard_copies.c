@@ -2,12 +2,11 @@
  *
  * COPIED rows (rows.inc) are compared by their bytes. Suspensions and overrides are converted to the shard's time, so
  * "copied/KEY" has a hash of the row in shard 0 as it was copied, and only changes of that row are followed. So a row
- * that shard 0 never had stays: one from before WIRE_LEVEL_PLACEMENT, or one that was written while shard 0 had no
+ * that shard 0 never had stays: one that 0.2.0 wrote, or one that was written while shard 0 had no
  * leader. "copied" has an index of shard 0's log; a replica that has not applied it would undo newer changes. */
 #include "scheduler/shard/limits/shard_copies.h"
 
 #include "common/base/alloc.h"
-#include "common/wire/version.h"
 #include "scheduler/shard/limits/shard_suspend.h"
 #include "scheduler/shard/limits/shard_zero.h"
 #include "scheduler/shard/shard_batch.h"
@@ -54,7 +53,7 @@ static void note_index(struct shard *s, uint64_t index)
 
 void sched_shard_copies_note(struct shard *s, const struct admin_request *r)
 {
-    if (s->o.id == 0 || !sched_shard_may_use(s, WIRE_LEVEL_PLACEMENT))
+    if (s->o.id == 0)
         return;
     sched_shard_batch_join(s, true);
     s->copies->tag = 0;
@@ -92,7 +91,7 @@ static bool on_copied(void *data, const struct pr_row *row)
 
 static bool is_near(uint64_t a_ms, uint64_t b_ms) { return (a_ms > b_ms ? a_ms - b_ms : b_ms - a_ms) < SAME_ACT_MS; }
 
-/* Before WIRE_LEVEL_PLACEMENT a command wrote to one shard after the other. A copy would change the recorded times. */
+/* In 0.2.0 a command wrote to one shard after the other. A copy would change the recorded times. */
 static bool has_same_row(struct shard *s, const struct suspension *x)
 {
     struct suspension own = *x;
@@ -171,10 +170,7 @@ static void propose_changes(struct shard *s, const struct comparison *c, uint64_
     note_index(s, index);
 }
 
-static bool has_copies(const struct shard *s)
-{
-    return s->o.id != 0 && s->o.replicas != NULL && sched_shard_may_use(s, WIRE_LEVEL_PLACEMENT);
-}
+static bool has_copies(const struct shard *s) { return s->o.id != 0 && s->o.replicas != NULL; }
 
 static void follow(struct shard *s)
 {

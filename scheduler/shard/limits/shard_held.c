@@ -1,19 +1,17 @@
 /* The gate's records of what lanes may hold (core/gate_held.c). They are rows of the shard, so that the next leader's gate has them.
  *
  * A mark says that the rows cover all that was lent. It has the term of the leader that set it. It holds only if no other leader came
- * after that one, because a leader of an older version lends without records. A leader that finds it valid sets it again in the
+ * after that one, because a leader of an older version may have lent without records. A leader that finds it valid sets it again in the
  * entry that announces its own term. */
 #include "scheduler/shard/limits/shard_held.h"
 
 #include "common/base/alloc.h"
-#include "common/wire/version.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_parts.h"
 
 enum { KEY_DIGITS = 18 };
 
 struct shard_held {
-    bool told;   /* the gate keeps records */
     size_t open; /* number of its records not yet committed */
     bool failed;
 };
@@ -54,25 +52,16 @@ static void tell_gate(struct shard *s, bool covered)
     p->covered = covered;
     if (pr_rows_each(s->stage, ROW_HELD, "", on_row, p) != 0)
         p->covered = false;
-    s->held->told = true;
     s->o.to_bus(s->o.data, p);
 }
 
 /* Passes the stored records to the gate, before the leader's own entries are applied and before lanes are known. */
 static void taken_over(struct shard *s)
 {
-    s->held->told = s->o.id >= s->o.n_homes; /* it has no gate */
-    if (s->held->told || !sched_shard_may_use(s, WIRE_LEVEL_HELD))
+    if (s->o.id >= s->o.n_homes) /* it has no gate */
         return;
     bool covered = is_marked(s);
     tell_gate(s, covered && put_mark(s, NULL) == 0);
-}
-
-/* Tells the gate to keep records as soon as all members know them. */
-static void second(struct shard *s)
-{
-    if (!s->held->told && sched_shard_may_use(s, WIRE_LEVEL_HELD))
-        tell_gate(s, false);
 }
 
 static void record_ended(struct shard *s, void *data, int error)
@@ -116,4 +105,4 @@ void sched_shard_held_put(struct shard *s, const struct sched_shard_post *p)
     record_ended(s, NULL, 0);
 }
 
-const struct shard_part sched_shard_held_part = {SHARD_STATE(held), .taken_over = taken_over, .second = second};
+const struct shard_part sched_shard_held_part = {SHARD_STATE(held), .taken_over = taken_over};

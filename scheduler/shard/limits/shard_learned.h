@@ -1,5 +1,5 @@
 /* shard_learned.h - stores the limits that the gate has learned as rows of the shard, for the gate of the next leader.
- * Older versions replicate these rows and never read them. */
+ */
 #ifndef PR_SCHEDULER_SHARD_LEARNED_H
 #define PR_SCHEDULER_SHARD_LEARNED_H
 

@@ -2,7 +2,6 @@
 
 #include <inttypes.h>
 
-#include "common/wire/version.h"
 #include "scheduler/shard/limits/shard_tenants.h"
 #include "scheduler/shard/queued.h"
 #include "scheduler/shard/shard_batch.h"
@@ -13,8 +12,6 @@ enum { HOUR_MS = 3600000 };
 void sched_shard_notice(struct shard *s, const struct mail_heard *event, uint64_t occasion, uint64_t quiet_ms)
 {
     struct pr_buf item = {0};
-    if (!sched_shard_may_use(s, WIRE_LEVEL_REFUSALS))
-        return;
     pr_mail_heard_encode(event, &item);
     struct cmd c = {.type = CMD_HEARD, .heard.items = pr_arena_take(&s->turn, &item)};
     struct pr_slice key = pr_arena_format(&s->turn, "limit/%016" PRIx64, pr_hash(c.heard.items, occasion));

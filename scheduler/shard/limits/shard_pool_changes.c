@@ -1,6 +1,5 @@
 #include "scheduler/shard/limits/shard_pool_changes.h"
 
-#include "common/wire/version.h"
 #include "scheduler/shard/limits/shard_pools.h"
 #include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/shard/limits/shard_warmup.h"
@@ -48,8 +47,7 @@ bool sched_shard_pool_change_withholds(struct shard *s, const struct sched_issue
     if (s->config->n_pools == 0 || issue->row.attempt > 0)
         return false;
     const struct flow_entry *f = pr_map_get(&s->flow_ids, issue->row.flow);
-    if (f == NULL || !sched_shard_sources_outdated(s, f->pool) || sched_shard_warmup_is_exempt(f) ||
-        !sched_shard_may_use(s, WIRE_LEVEL_ISOLATION))
+    if (f == NULL || !sched_shard_sources_outdated(s, f->pool) || sched_shard_warmup_is_exempt(f))
         return false;
     struct pr_slice drawn = draw_again(s, f, &issue->ref);
     const struct pr_conf_source *source = pr_config_source(s->config, drawn, f->domain, any_source, NULL);

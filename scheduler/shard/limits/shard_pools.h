@@ -1,5 +1,5 @@
-/* shard_pools.h - the marks that follow the drawn sources of a message. They name no pool, so earlier versions ignore
- * them. Results are allocated in s->turn, or borrowed. */
+/* shard_pools.h - the marks that follow the drawn sources of a message. They name no pool.
+ * Results are allocated in s->turn, or borrowed. */
 #ifndef PR_SCHEDULER_SHARD_POOLS_H
 #define PR_SCHEDULER_SHARD_POOLS_H
 

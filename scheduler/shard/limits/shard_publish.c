@@ -103,8 +103,7 @@ static pr_mono deadline(const struct shard *s)
 /* It begins before the record has places, so that the rows are there when a node first needs them. */
 static bool publishes(const struct shard *s)
 {
-    return s->o.id > 0 && s->o.id < s->o.n_homes && s->o.to_peer != NULL && s->o.replicas != NULL &&
-           sched_shard_may_use(s, WIRE_LEVEL_PLACEMENT);
+    return s->o.id > 0 && s->o.id < s->o.n_homes && s->o.to_peer != NULL && s->o.replicas != NULL;
 }
 
 void sched_shard_publish(struct shard *s, enum published_kind kind) { s->publish->of[kind].due = publishes(s); }

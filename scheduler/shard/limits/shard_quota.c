@@ -10,7 +10,6 @@
 #include "common/base/alloc.h"
 #include "common/net/problems.h"
 #include "common/wire/stand_in.h"
-#include "common/wire/version.h"
 #include "scheduler/member/hosts.h"
 #include "scheduler/shard/limits/quota_frames.h"
 #include "scheduler/shard/limits/quota_rows.h"
@@ -24,6 +23,7 @@
 #include "scheduler/state/leases.h"
 
 enum { HERE = 0 /* no member has this id */, STUCK_MS = 60000, PROBLEM_MS = 5000 };
+enum { LEVEL_OF_RECORDED_LOANS = 10 }; /* a queue that was made below it may have loans without rows */
 
 _Static_assert((int)QUOTA_BORROWERS_MAX == (int)WIRE_SHARDS_MAX, "every shard can borrow");
 
@@ -36,8 +36,6 @@ struct way {
 /* Exists while this node leads the shard. */
 struct shard_quotas {
     struct quota_keeper *keeper; /* NULL until somebody asks */
-    bool in_use;                 /* all members know quotas */
-    bool all_new;                /* all members know the frames of WIRE_LEVEL_ISOLATION */
     uint64_t fences[WIRE_HOMES_MAX], fences_open[WIRE_HOMES_MAX];
     bool known_keeper[WIRE_HOMES_MAX], known_borrower[WIRE_SHARDS_MAX];
     struct way keeper_at[WIRE_HOMES_MAX], borrower_at[WIRE_SHARDS_MAX];
@@ -77,10 +75,6 @@ static void send_frame(struct shard *s, uint32_t shard, const struct way *way, s
 {
     struct pr_buf out = {0};
     bool placed = s->map != NULL && s->map->c.n_places > 0;
-    if (sched_shard_may_use(s, WIRE_LEVEL_TYPED_FRAMES))
-        f->level = WIRE_LEVEL_TYPED_FRAMES;
-    else if (!f->relayed)
-        f->level = s->quotas->all_new || sched_shard_may_use(s, WIRE_LEVEL_ISOLATION) ? WIRE_LEVEL_ISOLATION : WIRE_LEVEL_CAMPAIGN;
     pr_wire_peer_encode(f, &out);
     struct pr_slice frame = pr_buf_slice(&out);
     if (way == NULL || way->member == HERE)
@@ -95,7 +89,7 @@ static void send_frame(struct shard *s, uint32_t shard, const struct way *way, s
 static void relay(struct shard *s, uint64_t from, uint32_t shard, struct wire_peer_msg *f)
 {
     uint64_t term, leader = shard != s->o.id ? known_leader(s, shard) : s->raft == NULL ? 0 : pr_wire_member_of(pr_raft_host_leader(s->raft, &term));
-    if (f->level < WIRE_LEVEL_ISOLATION || f->relayed || from == HERE || leader == 0 || leader == from || leader == self(s))
+    if (f->relayed || from == HERE || leader == 0 || leader == from || leader == self(s))
         return;
     f->relayed = true;
     send_frame(s, shard, &(struct way){.member = leader}, f);
@@ -136,7 +130,7 @@ struct quota_keeper *sched_shard_keeper(struct shard *s)
                                                         .calendar = sched_shard_warmup_calendar, .tell = sched_shard_warmup_tell};
     if (s->quotas->keeper != NULL || s->o.id >= s->o.n_homes)
         return s->quotas->keeper;
-    bool always_recorded = s->o.founding != NULL && s->o.founding->c.feature_level >= WIRE_LEVEL_ISOLATION;
+    bool always_recorded = s->o.founding != NULL && s->o.founding->c.feature_level >= LEVEL_OF_RECORDED_LOANS;
     uint32_t n_old = sched_shard_quota_lacks_bounds(s) ? pr_wire_shards_end(&s->map->c) : always_recorded ? 0 : s->o.n_homes;
     struct quota_keeper *k = sched_quota_keeper_new(s->o.id, s->term, n_old, s->led_since, &actions, s);
     if (sched_shard_quota_rows(s, k) != 0) {
@@ -173,8 +167,7 @@ static void ask_came(struct shard *s, struct way from, const struct quota_ask *a
     struct quota_keeper *k = sched_shard_keeper(s);
     if (!keeper_may_lend(s)) /* the shard asks again */
         return;
-    if (sched_shard_may_use(s, WIRE_LEVEL_ISOLATION) || ask->shard >= s->o.n_homes) /* this shard may be late to learn the level */
-        sched_quota_keeper_record(k);
+    sched_quota_keeper_record(k);
     q->asker = &from;
     if (sched_quota_keeper_ask(k, sched_shard_now(s), ask)) {
         q->known_borrower[ask->shard] = true;
@@ -248,21 +241,9 @@ static void grant_came(struct shard *s, struct way from, const struct quota_gran
         store_fence(s, g->keeper, g->epoch);
 }
 
-/* Shards learn the feature level one by one, and a newer frame must not be answered with less than it asks. What was said
- * below WIRE_LEVEL_ISOLATION lacked the classes, so it is said again. */
-static void all_are_new(struct shard *s)
-{
-    if (s->quotas->all_new)
-        return;
-    s->quotas->all_new = true;
-    sched_quotas_configure(s->sched, sched_shard_now(s));
-}
-
 void sched_shard_quota_heard(struct shard *s, uint64_t from, struct wire_peer_msg *m)
 {
     uint32_t shard = m->type == WIRE_PEER_QUOTA_ASK ? m->ask.keeper : m->grant.shard;
-    if (s->leading && m->level >= WIRE_LEVEL_ISOLATION)
-        all_are_new(s);
     if (m->type == WIRE_PEER_QUOTA_ASK && !m->relayed && sched_shard_stand_in_ask(s, from, &m->ask))
         return;
     if (!s->leading || shard != s->o.id)
@@ -279,7 +260,7 @@ bool sched_shard_quota_of(void *data, struct pr_slice tenant, struct pr_slice de
 {
     struct shard *s = data;
     struct pr_tenant_terms terms;
-    if (s->quotas == NULL || !s->quotas->in_use)
+    if (s->quotas == NULL || s->o.to_shard == NULL)
         return false;
     sched_shard_tenant_terms(s, tenant, &terms);
     if (destination.len > 0) {
@@ -301,7 +282,7 @@ bool sched_shard_shared_quota(void *data, struct pr_slice destination, struct pr
 {
     const struct shard *s = data;
     const struct pr_conf_limit *l = pr_config_limit(s->config, destination);
-    if (s->quotas == NULL || !s->quotas->in_use || l->total_rate.count == 0)
+    if (s->quotas == NULL || s->o.to_shard == NULL || l->total_rate.count == 0)
         return false;
     pr_buf_str(name, l->destination);
     *ret = (struct sched_quota){.rate_count = l->total_rate.count, .rate_per_ms = l->total_rate.per_ms};
@@ -310,14 +291,7 @@ bool sched_shard_shared_quota(void *data, struct pr_slice destination, struct pr
 
 /* ---- life ---- */
 
-static bool may_use(const struct shard *s) { return s->o.to_shard != NULL && sched_shard_may_use(s, WIRE_LEVEL_CAMPAIGN); }
-
-static void take_over(struct shard *s)
-{
-    s->quotas = pr_new(struct shard_quotas);
-    s->quotas->in_use = may_use(s);
-    s->quotas->all_new = sched_shard_may_use(s, WIRE_LEVEL_ISOLATION);
-}
+static void take_over(struct shard *s) { s->quotas = pr_new(struct shard_quotas); }
 
 static void read_fences(struct shard *s)
 {
@@ -364,23 +338,12 @@ static void report_silent_keepers(struct shard *s)
     }
 }
 
-static void second(struct shard *s)
-{
-    report_silent_keepers(s);
-    if (sched_shard_may_use(s, WIRE_LEVEL_ISOLATION))
-        all_are_new(s);
-    if (s->quotas->in_use || !may_use(s))
-        return;
-    s->quotas->in_use = true;
-    sched_quotas_configure(s->sched, sched_shard_now(s));
-}
-
 const struct shard_part sched_shard_quotas_part = {
     .fini = end,
     .take_over = take_over,
     .taken_over = read_fences,
     .step_down = end,
-    .second = second,
+    .second = report_silent_keepers,
     .turn = turn,
     .deadline = deadline,
 };

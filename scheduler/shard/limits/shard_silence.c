@@ -225,24 +225,12 @@ static void store(struct shard *s, const struct silence *x)
         sched_silences_put(&s->silences->all, x);
 }
 
-static bool read_slower(struct silence *x)
-{
-    struct pr_conf_limit limit = {0};
-    struct pr_buf ignored = {0};
-    bool ok = pr_config_limit_set(&limit, "rate", x->name, &ignored) == 0 && limit.rate.count > 0;
-    x->about = MAIL_SILENCE_SITE;
-    x->name = PR_SLICE_LIT("");
-    x->heed = (struct mail_heed){MAIL_HEED_SLOW, limit.rate.count, limit.rate.per_ms};
-    pr_buf_fini(&ignored);
-    return ok;
-}
-
 static void hear(struct shard *s, const struct peer *from, const struct wire_silence *in)
 {
     uint64_t now_ms = sched_shard_now(s).wall.ms, for_ms = PR_MIN(in->left_ms, left_max_ms);
     struct silence x = {.about = in->about, .heed = in->heed, .name = in->name, .destination = in->destination, .rule = in->rule,
                         .reply = in->reply, .since_ms = now_ms, .until_ms = now_ms + for_ms};
-    if (for_ms == 0 || pr_wire_gate_shard(in->destination, s->o.n_homes) != s->o.id || (in->about == MAIL_SLOWER && !read_slower(&x)))
+    if (for_ms == 0 || pr_wire_gate_shard(in->destination, s->o.n_homes) != s->o.id)
         return;
     const struct silence *known = x.heed.how == MAIL_HEED_SLOW ? sched_silences_rate(&s->silences->all, x.about, x.name, x.destination)
                                                                : sched_silences_find(&s->silences->all, x.about, x.name, x.destination);

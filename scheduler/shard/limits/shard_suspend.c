@@ -8,7 +8,6 @@
 #include "scheduler/shard/limits/shard_suspend.h"
 
 #include "common/base/alloc.h"
-#include "common/wire/version.h"
 #include "scheduler/shard/limits/shard_announce.h"
 #include "scheduler/shard/limits/shard_copies.h"
 #include "scheduler/shard/limits/shard_publish.h"
@@ -176,7 +175,7 @@ static void row_ended(struct shard *s, void *data, int error)
 /* In the entry of the change. It spares the other shards their comparisons (shard_copies.c). */
 static void change_tag(struct shard *s)
 {
-    if (s->o.id != 0 || !sched_shard_may_use(s, WIRE_LEVEL_SERVICE))
+    if (s->o.id != 0)
         return;
     sched_shard_batch_join(s, true);
     (void)!sched_shard_put(s, &(struct pr_row){ROW_STOPS_TAG, .mark = {pr_random_seed()}}, NULL, NULL);
@@ -204,7 +203,7 @@ int sched_shard_suspend_propose(struct shard *s, struct admin_request *r)
 static void move_guards_aside(struct shard *s, const struct admin_request *r)
 {
     struct suspension x = {.scope = r->suspension.scope, .name = sched_suspension_subject(pr_slice_str(r->destination))};
-    if (s->o.id != 0 || r->action != ADMIN_SUSPEND || pr_slice_eq(SUSPENSION_GUARD, pr_slice_str(r->by)) || !sched_shard_may_use(s, WIRE_LEVEL_SERVICE) ||
+    if (s->o.id != 0 || r->action != ADMIN_SUSPEND || pr_slice_eq(SUSPENSION_GUARD, pr_slice_str(r->by)) ||
         sched_suspension_read(s->stage, &x, &s->turn) != 0 || sched_suspension_origin(&x) != SUSPENSION_BY_GUARD)
         return;
     x.name = sched_suspension_guard_name(x.name, &s->turn);
@@ -215,18 +214,9 @@ static void move_guards_aside(struct shard *s, const struct admin_request *r)
 
 void sched_shard_suspend_edit(struct shard *s, struct admin_request *r)
 {
-    int rc = 0;
     move_guards_aside(s, r);
-    /* An older version would ignore overrides, and exceed the limits as soon as it leads; it would stop at the row of a campaign. */
-    if ((r->suspension.of == SUSPENSION_OF_LIMITS && !sched_shard_may_use(s, WIRE_LEVEL_LIMITS)) ||
-        (r->suspension.of == SUSPENSION_OF_MAIL && pr_slice_str(r->suspension.limits).len > 0 && !sched_shard_may_use(s, WIRE_LEVEL_STATISTICS)) ||
-        (pr_slice_starts(pr_slice_str(r->destination), PR_SLICE_LIT(SCHED_GUARD_MARK)) && !sched_shard_may_use(s, WIRE_LEVEL_SERVICE)) ||
-        (r->suspension.scope == SUSPENSION_CAMPAIGN && !sched_shard_may_use(s, WIRE_LEVEL_CAMPAIGN)))
-        rc = PR_EVERSION;
-    else if ((r->action == ADMIN_SUSPEND && !has_room(s, r)) || sched_shard_suspend_propose(s, r) != 0)
-        rc = PR_ETOOBIG;
-    if (rc != 0)
-        sched_shard_admin_finish(r, rc);
+    if ((r->action == ADMIN_SUSPEND && !has_room(s, r)) || sched_shard_suspend_propose(s, r) != 0)
+        sched_shard_admin_finish(r, PR_ETOOBIG);
     else if (r->suspension.index != 0)
         sched_shard_copies_note(s, r);
 }

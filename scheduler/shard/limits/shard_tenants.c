@@ -92,11 +92,6 @@ struct wire_queued sched_shard_tenant_queue_limits(struct shard *s, struct pr_sl
                                 .bytes = pr_fair_unreserved(stored.limits.queue_bytes, reserve)};
 }
 
-bool sched_shard_tenant_is_stored(struct shard *s, struct pr_slice tenant)
-{
-    return pr_config_tenant_entry(s->config, tenant) == NULL && look_up(s, tenant).exists;
-}
-
 /* ---- changes ---- */
 
 static void start_anew(struct shard *s, uint64_t revision)

@@ -10,8 +10,6 @@ void sched_shard_tenant_terms(struct shard *s, struct pr_slice tenant, struct pr
 uint64_t sched_shard_tenant_lifetime(struct shard *s, struct pr_slice tenant, enum mail_class class_);
 /* Messages and bytes; 0: no limit. */
 struct wire_queued sched_shard_tenant_queue_limits(struct shard *s, struct pr_slice tenant, enum mail_class class_);
-/* False also if the configuration names it, because that wins. */
-bool sched_shard_tenant_is_stored(struct shard *s, struct pr_slice tenant);
 /* True if mail would wait for the stored tenants here, so that another node should lead. */
 bool sched_shard_misses_tenants(const struct shard *s);
 

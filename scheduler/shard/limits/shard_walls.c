@@ -1,6 +1,5 @@
 #include "scheduler/shard/limits/shard_walls.h"
 
-#include "common/wire/version.h"
 #include "scheduler/shard/limits/shard_tenants.h"
 #include "scheduler/shard/reports/shard_list.h"
 #include "scheduler/shard/shard_parts.h"
@@ -62,13 +61,8 @@ static void tell(struct shard *s, struct member_wall *w, pr_mono now, bool urgen
     if (placed && !urgent && !is_news(&own, &w->last_told) && pr_mono_since(now, w->told) < TELL_PLACED_MS)
         return;
     w->told = now;
-    if (s->o.level(s->o.data, w->member) < WIRE_LEVEL_ISOLATION)
-        return;
     w->last_told = own;
-    const struct wire_peer_msg m = {.type = WIRE_PEER_CLOCK,
-                                    .level = sched_shard_may_use(s, WIRE_LEVEL_TYPED_FRAMES) ? WIRE_LEVEL_TYPED_FRAMES
-                                                                                             : WIRE_LEVEL_ISOLATION,
-                                    .clock = own};
+    const struct wire_peer_msg m = {.type = WIRE_PEER_CLOCK, .clock = own};
     pr_wire_peer_encode(&m, &frame);
     s->o.to_peer(s->o.data, w->member, PR_PEER_RAFT, s->o.id, pr_buf_slice(&frame));
     pr_buf_fini(&frame);

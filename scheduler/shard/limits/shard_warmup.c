@@ -13,7 +13,6 @@
 #include "common/base/alloc.h"
 #include "common/conf/delivery/pool_relay.h"
 #include "common/conf/delivery/warmup.h"
-#include "common/wire/version.h"
 #include "scheduler/shard/limits/budget_rows.h"
 #include "scheduler/shard/limits/shard_pools.h"
 #include "scheduler/shard/limits/shard_quota.h"
@@ -30,13 +29,10 @@ struct shard_warmup {
     struct pr_list flows; /* those that may use a new source; arranged in this turn: at the end */
     uint64_t turn;
     uint64_t moves, day; /* as the flows of this turn know them */
-    bool lent;           /* likewise: all members lend budgets as quotas */
     pr_mono remind_at;
     uint64_t by_volume_day; /* budget_rows.h; 0: not read yet */
 };
 
-/* Older members lend budgets in a way of their own, so until they are gone mail uses other sources. */
-static bool is_lent(const struct shard *s) { return sched_shard_may_use(s, WIRE_LEVEL_ISOLATION); }
 static uint64_t today(struct shard *s) { return sched_shard_now(s).wall.ms / warmup_day_ms; }
 
 /* ---- the keeper ---- */
@@ -59,7 +55,7 @@ bool sched_shard_warmup_calendar(void *data, struct pr_slice name, struct quota_
     if (!pr_config_warmup_named(s->config, source, budget, &w))
         return false;
     bool suspended = sched_stop_book_names(s->o.stops, SUSPENSION_SOURCE, source);
-    *ret = sched_calendar_of(s->config, &w, by_volume_day(s));
+    *ret = sched_calendar_of(&w, by_volume_day(s));
     ret->trouble = pr_slice_str(suspended ? "the source is suspended" : "");
     return true;
 }
@@ -88,7 +84,7 @@ bool sched_shard_warmup_of(void *data, const struct sched_dest_ref *dest, struct
 {
     const struct shard *s = data;
     struct pr_warmup w;
-    if (s->warmup == NULL || !is_lent(s) || !pr_config_warmup(s->config, dest->pool, dest->destination, &w))
+    if (s->warmup == NULL || !pr_config_warmup(s->config, dest->pool, dest->destination, &w))
         return false;
     *ret_keeper = name_of(s, dest->pool, w.budget, ret_name);
     return true;
@@ -102,7 +98,7 @@ bool sched_shard_warmup_spent(struct shard *s, const struct flow_entry *f, const
         !pr_config_warmup(s->config, pr_slice_str(source->name), pr_slice_str(destination), &w))
         return false;
     (void)name_of(s, pr_slice_str(source->name), w.budget, &name);
-    bool spent = !is_lent(s) || sched_quota_spent(s->sched, pr_buf_slice(&name), f->class_);
+    bool spent = sched_quota_spent(s->sched, pr_buf_slice(&name), f->class_);
     pr_buf_fini(&name);
     return spent;
 }
@@ -110,7 +106,7 @@ bool sched_shard_warmup_spent(struct shard *s, const struct flow_entry *f, const
 struct pr_slice sched_shard_warmup_pool(struct shard *s, uint32_t flow_id, struct pr_slice source, bool heard)
 {
     bool relay = pr_config_pool_relay(s->config, source) != NULL;
-    const struct flow_entry *f = is_lent(s) && (relay || (heard && s->warmup != NULL)) ? pr_map_get(&s->flow_ids, flow_id) : NULL;
+    const struct flow_entry *f = relay || (heard && s->warmup != NULL) ? pr_map_get(&s->flow_ids, flow_id) : NULL;
     struct pr_warmup w;
     struct pr_buf text = {0};
     if (f == NULL || !(relay || pr_config_warmup(s->config, source, pr_slice_str(f->destination), &w)))
@@ -139,7 +135,7 @@ static bool is_accepted(const struct wire_result *r)
 
 void sched_shard_warmup_result(struct shard *s, uint32_t flow_id, const struct wire_result *r)
 {
-    const struct flow_entry *f = s->warmup == NULL || !is_lent(s) ? NULL : pr_map_get(&s->flow_ids, flow_id);
+    const struct flow_entry *f = s->warmup == NULL ? NULL : pr_map_get(&s->flow_ids, flow_id);
     struct pr_warmup w;
     struct pr_buf name = {0};
     if (f == NULL || !is_accepted(r) || sched_shard_warmup_is_exempt(f))
@@ -191,12 +187,9 @@ static void turn(struct shard *s)
     struct shard_warmup *w = s->warmup;
     if (w == NULL)
         return;
-    w->turn += w->moves != sched_quotas_moves(s->sched) || w->day != today(s) || w->lent != is_lent(s);
+    w->turn += w->moves != sched_quotas_moves(s->sched) || w->day != today(s);
     w->moves = sched_quotas_moves(s->sched);
     w->day = today(s);
-    if (w->lent != is_lent(s))
-        sched_quotas_configure(s->sched, sched_shard_now(s));
-    w->lent = is_lent(s);
     arrange(s, FLOWS_PER_TURN);
 }
 
@@ -206,8 +199,7 @@ static void complain(struct shard *s, struct pr_slice source, struct pr_slice bu
     struct pr_buf name = {0};
     uint32_t keeper = name_of(s, source, budget, &name);
     const struct quota_ask_item item = {.name = pr_buf_slice(&name)};
-    if (is_lent(s))
-        sched_shard_quota_ask(s, &(struct quota_ask){.keeper = keeper, .shard = s->o.id, .items = &item, .n = 1, .complaint = pr_slice_head(why, WARMUP_WHY_MAX)});
+    sched_shard_quota_ask(s, &(struct quota_ask){.keeper = keeper, .shard = s->o.id, .items = &item, .n = 1, .complaint = pr_slice_head(why, WARMUP_WHY_MAX)});
     pr_buf_fini(&name);
 }
 
@@ -241,8 +233,7 @@ static void second(struct shard *s)
     struct pr_now now = sched_shard_now(s);
     if (w == NULL)
         return;
-    if (is_lent(s))
-        (void)sched_shard_keeper(s); /* its calendars go on without mail */
+    (void)sched_shard_keeper(s); /* its calendars go on without mail */
     arrange(s, FLOWS_PER_SECOND);
     if (now.mono.ms < w->remind_at.ms)
         return;
@@ -259,13 +250,12 @@ static void begin(struct shard *s)
         return;
     s->warmup = pr_new(struct shard_warmup);
     pr_list_init(&s->warmup->flows);
-    s->warmup->lent = is_lent(s);
 }
 
 static void configure(struct shard *s)
 {
     begin(s);
-    struct quota_keeper *k = s->warmup == NULL || !is_lent(s) ? NULL : sched_shard_keeper(s);
+    struct quota_keeper *k = s->warmup == NULL ? NULL : sched_shard_keeper(s);
     if (k != NULL)
         sched_quota_keeper_look(k, sched_shard_now(s));
 }

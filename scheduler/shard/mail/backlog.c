@@ -57,7 +57,7 @@ static bool read_budgets(struct shard *s, struct stage *zero, const struct backl
         if (!(of_provider && pr_config_warmup_named(c, source, l->budget, &w)) &&
             !pr_config_warmup(c, source, l->budget, &w))
             return false;
-        struct forecast_budget b = {.calendar = sched_calendar_of(c, &w, by_volume_day)};
+        struct forecast_budget b = {.calendar = sched_calendar_of(&w, by_volume_day)};
         struct pr_row row = {ROW_WARMUP_COPY,
                              .name = pr_arena_format(&s->turn, "%s/%.*s", source.ptr, PR_SLICE_ARG(w.budget))};
         if (pr_row_read(zero, &row, &s->turn) == 0)

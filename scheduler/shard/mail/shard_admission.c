@@ -4,7 +4,6 @@
 #include "common/base/shares/fair.h"
 #include "common/customers/plan.h"
 #include "common/net/problems.h"
-#include "common/wire/version.h"
 #include "scheduler/shard/customers_node.h"
 #include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/shard/limits/shard_tenants.h"
@@ -166,23 +165,13 @@ static enum wire_ack_status judge(struct shard *s, struct pr_slice tenant, uint6
     return it == NULL && a->log_bytes > PARTS_WINDOW ? WIRE_ACK_SLOW_DOWN : WIRE_ACK_OK;
 }
 
-static bool is_old(const struct shard *s, const struct peer *from)
-{
-    const struct lane_facts *lane = pr_map_get(&s->lanes, from->lane_id);
-    return lane == NULL || lane->level < WIRE_LEVEL_SERVICE;
-}
-
-/* After BUSY an older ingress would avoid the shard for all tenants. */
-enum wire_ack_status sched_shard_judge_item(struct shard *s, const struct peer *from,
-                                            const struct wire_enqueue_item *it)
+enum wire_ack_status sched_shard_judge_item(struct shard *s, const struct wire_enqueue_item *it)
 {
     if (it->request != 0 &&
         !sched_leases_may_take_keys(s->o.leases, s->map == NULL ? 0 : s->map->c.revision, pr_clock_now().mono))
         return WIRE_ACK_BUSY;
-    /* Its parts have not been judged if their ingress is older. */
     bool begins = upload_of(s, it->body_id) == NULL;
-    enum wire_ack_status status = judge(s, payer_of(it), log_bytes_of(it), begins, it);
-    return status != WIRE_ACK_OK && is_old(s, from) ? WIRE_ACK_FULL : status;
+    return judge(s, payer_of(it), log_bytes_of(it), begins, it);
 }
 
 enum wire_ack_status sched_shard_judge_part(struct shard *s, const struct wire_part *part)

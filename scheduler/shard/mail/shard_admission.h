@@ -8,8 +8,7 @@
 enum { SHARD_UPLOAD_LIFETIME_MS = 60 * 60 * 1000 }; /* after its last part */
 
 /* WIRE_ACK_OK, or a refusal that this lane understands. */
-enum wire_ack_status sched_shard_judge_item(struct shard *s, const struct peer *from,
-                                            const struct wire_enqueue_item *it);
+enum wire_ack_status sched_shard_judge_item(struct shard *s, const struct wire_enqueue_item *it);
 enum wire_ack_status sched_shard_judge_part(struct shard *s, const struct wire_part *part);
 
 /* What a command adds to its tenant's use until it is applied or has failed. Each must be settled once. */

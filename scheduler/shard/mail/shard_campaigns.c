@@ -1,6 +1,5 @@
 #include "scheduler/shard/mail/shard_campaigns.h"
 
-#include "common/wire/version.h"
 #include "scheduler/core/share.h"
 #include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/shard/mail/shard_results.h"
@@ -24,10 +23,10 @@ static struct pr_slice name_of(struct shard *s, struct pr_slice tenant, struct p
 struct pr_slice sched_shard_flow_tenant(struct shard *s, struct pr_slice tenant, struct pr_slice campaign,
                                         size_t groups)
 {
-    if (campaign.len == 0 || !sched_shard_may_use(s, WIRE_LEVEL_CAMPAIGN))
+    if (campaign.len == 0)
         return tenant;
     struct pr_slice own = name_of(s, tenant, campaign);
-    if (sched_shard_room_for_campaign(s, own, groups) || !sched_shard_may_use(s, WIRE_LEVEL_SERVICE))
+    if (sched_shard_room_for_campaign(s, own, groups))
         return own;
     return name_of(s, tenant, PR_SLICE_LIT(FLOW_MIXED_CAMPAIGNS));
 }

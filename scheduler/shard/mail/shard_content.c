@@ -3,7 +3,6 @@
 #include "scheduler/shard/mail/shard_content.h"
 
 #include "common/base/alloc.h"
-#include "common/wire/version.h"
 #include "scheduler/shard/admin/shard_erase.h"
 #include "scheduler/shard/mail/shard_unpack.h"
 #include "scheduler/shard/mail/shard_unread.h"
@@ -54,8 +53,6 @@ enum wire_ack_status sched_shard_take_packing(struct shard *s, const struct wire
         .size = sizeof(struct proposal), .applied = dictionary_applied, .ended = dictionary_ended};
     if (p->with.len == 0)
         return WIRE_ACK_OK;
-    if (!sched_shard_may_use(s, WIRE_LEVEL_PACKING))
-        return WIRE_ACK_BUSY;
     uint64_t key = pr_hash(p->with, 0);
     if ((p->dictionary.len == 0 && !sched_shard_is_damaged(s)) || pr_map_get(&s->content->proposed, key) != NULL)
         return WIRE_ACK_OK;

@@ -4,7 +4,6 @@
 #include "scheduler/shard/mail/shard_elsewhere.h"
 
 #include "common/wire/key_owners.h"
-#include "common/wire/version.h"
 #include "scheduler/member/key_moves.h"
 #include "scheduler/shard/cluster/shard_life.h"
 #include "scheduler/shard/shard_batch.h"
@@ -31,32 +30,13 @@ bool sched_shard_owns_key(const struct shard *s, const struct wire_token *token)
     return route_of(s, token).owner == s->o.id;
 }
 
-static bool is_below(const struct shard *s, const struct peer *from, uint32_t level)
-{
-    const struct lane_facts *lane = pr_map_get(&s->lanes, from->lane_id);
-    return lane != NULL && lane->level < level;
-}
-
-/* An ingress of 0.1.0 does not say so, but sends such a message to the home of its token. */
-static bool may_have_key(const struct shard *s, const struct peer *from, const struct wire_enqueue_item *it)
-{
-    return it->request != 0 || (it->api && is_below(s, from, WIRE_LEVEL_REQUEST) &&
-                                pr_wire_key_route(&homes, s->o.n_homes, &it->token).owner == s->o.id);
-}
-
-/* Older ingresses know only the homes, which may all be closed. These never retire, so that does no harm. */
-static bool is_open_to(const struct shard *s, const struct peer *from)
-{
-    return sched_shard_is_open(s) || is_below(s, from, WIRE_LEVEL_PLACEMENT);
-}
-
 /* A closed shard takes what no other can: its keys, the rest of a large message, callouts and events. */
-bool sched_shard_takes(const struct shard *s, const struct peer *from, const struct wire_enqueue_item *it)
+bool sched_shard_takes(const struct shard *s, const struct wire_enqueue_item *it)
 {
     if (it->only_asks)
         return false;
-    if (!may_have_key(s, from, it))
-        return is_open_to(s, from) || it->body_id != 0 || it->kind == MAIL_KIND_CALLOUT || it->heard.len > 0;
+    if (it->request == 0)
+        return sched_shard_is_open(s) || it->body_id != 0 || it->kind == MAIL_KIND_CALLOUT || it->heard.len > 0;
     /* The ingress may be ahead. The key cannot have moved on meanwhile, because that waits for this shard. */
     if (it->owners_since > owners_of(s)->since)
         return true;
@@ -65,18 +45,17 @@ bool sched_shard_takes(const struct shard *s, const struct peer *from, const str
 }
 
 /* A part does not say whether its message has a key. The keys of imported mail belong to the homes. */
-bool sched_shard_takes_part(const struct shard *s, const struct peer *from, const struct wire_part *part)
+bool sched_shard_takes_part(const struct shard *s, const struct wire_part *part)
 {
-    return is_open_to(s, from) || part->body_id != 0 || s->o.id < s->o.n_homes ||
+    return sched_shard_is_open(s) || part->body_id != 0 || s->o.id < s->o.n_homes ||
            route_of(s, &part->token).owner == s->o.id;
 }
 
-enum wire_ack_status sched_shard_why_not(const struct shard *s, const struct peer *from,
-                                         const struct wire_enqueue_item *it)
+enum wire_ack_status sched_shard_why_not(const struct shard *s, const struct wire_enqueue_item *it)
 {
     /* Its copy of the record may be behind that of the ingress: then it would still take the key. */
     bool may_take = it->only_asks && route_of(s, &it->token).owner == s->o.id;
-    return may_take || is_below(s, from, WIRE_LEVEL_PLACEMENT) ? WIRE_ACK_BUSY : WIRE_ACK_ELSEWHERE;
+    return may_take ? WIRE_ACK_BUSY : WIRE_ACK_ELSEWHERE;
 }
 
 struct look_up {
@@ -139,7 +118,7 @@ static void look_up(struct shard *s, void *data, int error)
 void sched_shard_turn_away(struct shard *s, const struct shard_asker *asker, const struct wire_enqueue_item *it)
 {
     static const struct waiter_ops ops = {.size = sizeof(struct look_up), .ended = look_up};
-    struct look_up l = {*asker, it->request, it->key_life, sched_shard_why_not(s, &asker->peer, it)};
+    struct look_up l = {*asker, it->request, it->key_life, sched_shard_why_not(s, it)};
     if (sched_shard_put(s, &(struct pr_row){ROW_NOTHING, .gone = true}, &ops, &l) != 0)
         look_up(s, &l, PR_ETOOBIG);
 }

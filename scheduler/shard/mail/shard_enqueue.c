@@ -5,7 +5,6 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/wire/version.h"
 #include "scheduler/shard/limits/shard_notices.h"
 #include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/shard/limits/shard_tenants.h"
@@ -14,7 +13,6 @@
 #include "scheduler/shard/mail/shard_campaigns.h"
 #include "scheduler/shard/mail/shard_content.h"
 #include "scheduler/shard/mail/shard_elsewhere.h"
-#include "scheduler/shard/mail/shard_old_lanes.h"
 #include "scheduler/shard/mail/shard_repeat.h"
 #include "scheduler/shard/mail/shard_unpack.h"
 #include "scheduler/shard/reports/shard_events.h"
@@ -198,7 +196,7 @@ static void enqueue_item(struct shard *s, const struct shard_asker *asker, const
     struct cmd c = {.type = CMD_ENQUEUE,
                     .enqueue = {.msg_id = sched_shard_next_id(s, now.wall),
                                 .kind = it->kind,
-                                .states_kind = sched_shard_may_use(s, WIRE_LEVEL_TYPED_FRAMES),
+                                .states_kind = true,
                                 .received_ms = received_ms,
                                 .class_ = it->class_,
                                 .tenant = it->tenant,
@@ -211,8 +209,8 @@ static void enqueue_item(struct shard *s, const struct shard_asker *asker, const
                                 .n_chunks = it->n_chunks,
                                 .groups = groups,
                                 .n_groups = (uint32_t)it->n_groups,
-                                .request = sched_shard_may_use(s, WIRE_LEVEL_REQUEST) ? it->request : 0}};
-    c.enqueue.request_row = c.enqueue.request != 0 && sched_shard_may_use(s, WIRE_LEVEL_ISOLATION);
+                                .request = it->request}};
+    c.enqueue.request_row = c.enqueue.request != 0;
     c.enqueue.key_life = it->key_life;
     memcpy(c.enqueue.token.bytes, it->token.bytes, sizeof c.enqueue.token.bytes);
     sched_shard_schedule(s, &times, received_ms, lifetime_of(s, it), &c.enqueue, groups);
@@ -246,7 +244,7 @@ static void admit_item(struct shard *s, const struct shard_asker *asker, const s
 {
     uint64_t first_id = 0;
     sched_shard_notice_queue(s, it->tenant);
-    enum wire_ack_status status = sched_shard_judge_item(s, &asker->peer, it);
+    enum wire_ack_status status = sched_shard_judge_item(s, it);
     if (status != WIRE_ACK_OK || it->body_id != 0)
         status = sched_shard_answer_for_token(s, it, status, &first_id);
     if (status == WIRE_ACK_OK && first_id == 0)
@@ -266,19 +264,12 @@ void sched_shard_on_enqueue(struct shard *s, const struct peer *from, const stru
         }
         it->tenant = sched_shard_flow_tenant(s, it->tenant, it->campaign, it->n_groups);
         enum wire_ack_status no = refusal(s, it);
-        bool keeps_keys = sched_shard_may_use(s, WIRE_LEVEL_OUTCOMES);
-        if (it->key_life == WIRE_KEY_MAILING && !keeps_keys)
-            it->key_life = WIRE_KEY_BRIEF;
-        if (s->leading && it->key_life == WIRE_KEY_READER && !keeps_keys)
-            sched_shard_acknowledge(s, &asker, WIRE_ACK_INVALID, 0);
-        else if (s->leading && it->tokens.len > 0)
+        if (s->leading && it->tokens.len > 0)
             sched_shard_answer_for_tokens(s, from, it);
-        else if (s->leading && !sched_shard_takes(s, from, it) && !has_import_key(s, it))
+        else if (s->leading && !sched_shard_takes(s, it) && !has_import_key(s, it))
             sched_shard_turn_away(s, &asker, it);
         else if (no != WIRE_ACK_OK)
             sched_shard_acknowledge(s, &asker, no, 0);
-        else if (sched_shard_ingress_is_too_old(s, from, it) || (!sched_shard_may_use(s, WIRE_LEVEL_STATISTICS) && has_import_key(s, it)))
-            sched_shard_acknowledge(s, &asker, WIRE_ACK_BUSY, 0);
         else if (it->heard.len > 0)
             sched_shard_take_heard(s, &asker, it->heard);
         else
@@ -318,7 +309,7 @@ void sched_shard_on_part(struct shard *s, const struct peer *from, const struct 
     struct part_wait w = {.peer = *from, .token = m->token, .body_id = m->body_id, .seq = m->seq};
     struct wire_enqueue_item probe = {.class_ = MAIL_CLASS_NORMAL, .request = sched_shard_owns_key(s, &m->token)};
     enum wire_ack_status no = refusal(s, &probe);
-    if (no != WIRE_ACK_NOT_LEADER && !sched_shard_takes_part(s, from, m))
+    if (no != WIRE_ACK_NOT_LEADER && !sched_shard_takes_part(s, m))
         no = WIRE_ACK_ELSEWHERE;
     uint64_t first_id = 0;
     if (no == WIRE_ACK_OK)

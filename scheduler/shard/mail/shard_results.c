@@ -7,7 +7,6 @@
 #include "common/conf/delivery/pool_relay.h"
 #include "common/mail/dsn/dsn.h"
 #include "common/sys/in_hand.h"
-#include "common/wire/version.h"
 #include "scheduler/shard/limits/shard_schedules.h"
 #include "scheduler/shard/limits/shard_blocked.h"
 #include "scheduler/shard/limits/shard_room.h"
@@ -379,7 +378,7 @@ static void on_result(struct shard *s, const struct peer *from, const struct wir
                                .tls = in->tls,
                                .pool = pool,
                                .stage = in->stage}};
-    if (w.n_pending > 0 && in->signed_as.len <= CMD_SIGNED_MAX && sched_shard_may_use(s, WIRE_LEVEL_PACKING))
+    if (w.n_pending > 0 && in->signed_as.len <= CMD_SIGNED_MAX)
         c.result.signed_as = in->signed_as;
     sched_shard_note_result(s, &c.result, w.group.flow_id, decision.expire);
     enum sm_end failure = decision.expire ? SM_END_EXPIRED : w.null_sender ? SM_END_DISCARDED : SM_END_BOUNCED;

@@ -56,8 +56,6 @@ void sched_shard_job_unread(struct shard *s, const struct sched_issue *issue, in
         return; /* deleted meanwhile, and the core knows that */
     if (records == PR_ECORRUPT)
         sched_shard_cannot_lead(s, "the record of a message cannot be read");
-    else if (error == PR_EVERSION)
-        *SHARD_APPEND(s->unread->jobs) = (struct unread){UNREAD_FOR_NOW, *issue};
     else
         note(s, error == PR_EIO ? UNREAD_FOR_NOW : UNREAD_CONTENT, issue);
 }

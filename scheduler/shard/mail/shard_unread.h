@@ -8,7 +8,7 @@
 
 /* False: the records of the message cannot be read, so no ISSUE may be proposed. The core is told later. */
 PR_MUST_USE bool sched_shard_can_issue(struct shard *s, const struct sched_issue *issue);
-/* The job could not be built, and was not sent. PR_EVERSION: its deliverer is too old for it, so it is tried again. */
+/* The job could not be built, and was not sent. */
 void sched_shard_job_unread(struct shard *s, const struct sched_issue *issue, int error);
 /* A chunk that a deliverer wants could not be read. True: tell the deliverer to give up; false: it will ask again. */
 PR_MUST_USE bool sched_shard_chunk_unread(struct shard *s, const struct wire_body_get *m, int error);

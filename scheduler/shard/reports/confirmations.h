@@ -1,8 +1,7 @@
 /* confirmations.h - asks the leaders of all shards to confirm that they honour the suppression list up to an index of
  * the log of shard 0. The question is a write of ROW_CONFIRMED, which a leader answers only when that is true
  * (shard_confirm.c). One write to each shard is under way at a time, so changes share them under load.
- * ROW_IN_FORCE is the same question about suspensions, overrides and silences (scheduler/api/in_force.h); a leader of
- * an older version commits it at once.
+ * ROW_IN_FORCE is the same question about suspensions, overrides and silences (scheduler/api/in_force.h).
  *
  * Owns: its writes. Thread: one at a time. Errors: none. */
 #ifndef PR_SCHEDULER_SHARD_CONFIRMATIONS_H

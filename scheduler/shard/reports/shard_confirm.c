@@ -135,7 +135,7 @@ static void answer_questions(struct shard *s)
 
 bool sched_shard_confirm_awaits(struct shard *s, const struct shard_asker *asker)
 {
-    if (s->o.id != 0 || !s->leading || s->o.writes == NULL || !sched_shard_suppress_is_shared(s))
+    if (s->o.id != 0 || !s->leading || s->o.writes == NULL || s->o.replicas == NULL)
         return false;
     *SHARD_APPEND(s->confirm->unsubscribes) =
         (struct unsubscribe){*asker, pr_fsm_applied(s->fsm), pr_mono_add(pr_clock_now().mono, UNSUBSCRIBE_MS)};

@@ -6,7 +6,6 @@
 #include "common/mail/mentions.h"
 #include "common/mail/mime/signers.h"
 #include "common/net/problems.h"
-#include "common/wire/version.h"
 #include "scheduler/shard/cluster/shard_life.h"
 #include "scheduler/shard/limits/shard_notices.h"
 #include "scheduler/shard/limits/shard_room.h"
@@ -39,7 +38,7 @@ static void configure(struct shard *s)
 {
     static const struct waiter_ops ops = {.ended = switch_ended};
     bool wanted = pr_config_events_on(s->config);
-    if (s->events->switching || wanted == pr_fsm_events(s->fsm)->on || !sched_shard_may_use(s, WIRE_LEVEL_EVENTS))
+    if (s->events->switching || wanted == pr_fsm_events(s->fsm)->on)
         return;
     const struct cmd c = {.type = CMD_EVENTS, .events = {.op = wanted ? CMD_EVENTS_ON : CMD_EVENTS_OFF}};
     s->events->switching = sched_shard_propose(s, &c, &ops, NULL) == 0;
@@ -172,14 +171,12 @@ static const struct waiter_ops *unsubscribe_ops(const struct shard *s)
     return s->map != NULL && s->map->c.n > FEW_MEMBERS ? &many : &few;
 }
 
-/* PR_EVERSION, PR_EPARSE, PR_ETOOBIG. */
+/* PR_EAGAIN, PR_EPARSE, PR_ETOOBIG. */
 static int propose_heard(struct shard *s, const struct cmd_token *token, struct pr_slice items, struct heard_wait *w)
 {
     static const struct waiter_ops ops = {.size = sizeof *w, .ended = heard_ended};
     struct mail_heard h;
     struct pr_buf prepared = {0};
-    if (!sched_shard_may_use(s, WIRE_LEVEL_EVENTS))
-        return PR_EVERSION;
     if (sched_shard_is_sealed(s) && !only_closes_balance(items))
         return PR_EAGAIN;
     while (items.len > 0 && pr_mail_heard_next(&items, &h) == 0) {
@@ -192,10 +189,6 @@ static int propose_heard(struct shard *s, const struct cmd_token *token, struct 
             h.tenant = PR_SLICE_LIT("default"); /* its suppression list is still in use */
         else if (deleted)
             h = (struct mail_heard){.kind = MAIL_EVENT_REPLIED, .quiet = true}; /* has no effect */
-        if (!sched_shard_may_use(s, WIRE_LEVEL_CUSTOMERS)) /* an older replica would store the event without it */
-            h.data = (struct mail_sender_data){{NULL, 0}, {NULL, 0}};
-        if (!sched_shard_may_use(s, WIRE_LEVEL_STATISTICS))
-            h.source = h.delivered_to = h.signers = pr_slice(NULL, 0);
         if (h.time_ms == 0)
             h.time_ms = sched_shard_now(s).wall.ms;
         sched_shard_suppress_prepare(s, &h);
@@ -222,7 +215,7 @@ static bool wants_refusals(struct shard *s, const struct mail_heard *first)
     bool fit = sched_shard_events_fit(s, first->tenant);
     if (!fit)
         pr_problem_over_share(s->o.log, first->tenant, "the event log");
-    return fit && sched_shard_may_use(s, WIRE_LEVEL_REFUSALS);
+    return fit;
 }
 
 /* While new settings spread, an ingress may take reports before the log is on. They would leave no event, so their senders must come again. */
@@ -240,7 +233,7 @@ void sched_shard_take_heard(struct shard *s, const struct shard_asker *asker, st
     memcpy(token.bytes, asker->token.bytes, sizeof token.bytes);
     int rc = logs ? propose_heard(s, &token, items, &w) : PR_EAGAIN;
     if (rc != 0)
-        sched_shard_acknowledge(s, asker, rc == PR_EAGAIN || rc == PR_EVERSION ? WIRE_ACK_BUSY : WIRE_ACK_INVALID, 0);
+        sched_shard_acknowledge(s, asker, rc == PR_EAGAIN ? WIRE_ACK_BUSY : WIRE_ACK_INVALID, 0);
 }
 
 /* ---- commands of other threads ---- */
@@ -250,10 +243,8 @@ void sched_shard_commit(struct shard *s, struct admin_request *r)
     const struct cmd *c = r->command;
     static const struct waiter_ops ops = {.size = sizeof(struct admin_request *), .ended = sched_shard_admin_ended};
     struct heard_wait w = {.admin = sched_admin_request_ref(r)};
-    uint32_t level = c->type == CMD_STATS ? (c->stats.op == CMD_STATS_USAGE ? WIRE_LEVEL_SERVICE : WIRE_LEVEL_STATISTICS) : WIRE_LEVEL_EVENTS;
-    int rc = c->type == CMD_HEARD             ? propose_heard(s, &c->heard.token, c->heard.items, &w)
-             : !sched_shard_may_use(s, level) ? PR_EVERSION
-                                              : sched_shard_propose(s, c, &ops, &w.admin);
+    int rc = c->type == CMD_HEARD ? propose_heard(s, &c->heard.token, c->heard.items, &w)
+                                  : sched_shard_propose(s, c, &ops, &w.admin);
     if (rc != 0)
         sched_shard_admin_ended(s, &w.admin, rc);
 }

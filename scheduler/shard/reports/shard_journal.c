@@ -1,7 +1,6 @@
 /* Turns the journal for backups on and off as the settings say. The leader does that itself, so that a new shard has it
  * before its first mail. Both commands can be repeated. */
 #include "common/sys/clock.h"
-#include "common/wire/version.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/storage/queue/journal_rows.h"
@@ -42,7 +41,7 @@ static void configure(struct shard *s)
         return;
     if (wanted && s->run_term != s->term)
         begin_run(s, head.next);
-    if (wanted == head.on || !sched_shard_may_use(s, WIRE_LEVEL_RECOVERY))
+    if (wanted == head.on)
         return;
     const struct cmd c = {
         .type = CMD_JOURNAL,

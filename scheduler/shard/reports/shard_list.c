@@ -2,7 +2,6 @@
 
 #include "common/conf/suppression.h"
 #include "common/net/problems.h"
-#include "common/wire/version.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/state/bypasses.h"
@@ -37,7 +36,6 @@ static void publish(struct shard *s)
     const struct suppress_news *news = pr_fsm_suppress_news(s->fsm);
     struct list_facts f = s->list->facts;
     bool changed = news->version != f.version;
-    f.shared = f.shared || sched_shard_may_use(s, WIRE_LEVEL_PLACEMENT);
     f.state = freshness_of(s);
     f.applied = pr_fsm_applied(s->fsm);
     if (changed && pr_suppress_read_counts(s->stage, &f.counts) != 0)
@@ -85,8 +83,7 @@ void sched_list_news(struct replicas *r, struct suppress_news *ret)
 
 bool sched_shard_misses_list(const struct shard *s)
 {
-    if (s->o.id == 0 || s->o.replicas == NULL || !pr_conf_suppression_on(s->config) ||
-        !sched_shard_may_use(s, WIRE_LEVEL_PLACEMENT))
+    if (s->o.id == 0 || s->o.replicas == NULL || !pr_conf_suppression_on(s->config))
         return false;
     const struct list_facts f = sched_list_facts(s->o.replicas);
     return !sched_list_usable(&f) && pr_mono_since(pr_clock_now().mono, f.usable_at) >= MISSED_MS;

@@ -10,7 +10,6 @@
 #include "scheduler/storage/queue/suppress_row.h"
 
 struct list_facts {
-    bool shared; /* all shards use it: the cluster has WIRE_LEVEL_PLACEMENT */
     enum freshness_state state;
     pr_mono usable_at; /* when it last was; 0: never */
     uint64_t applied;  /* by the replica */

@@ -9,7 +9,6 @@
 #include "common/conf/suppression.h"
 #include "common/mail/mime/signers.h"
 #include "common/net/problems.h"
-#include "common/wire/version.h"
 #include "scheduler/shard/mail/shard_results.h"
 #include "scheduler/shard/reports/shard_confirm.h"
 #include "scheduler/shard/reports/shard_history.h"
@@ -37,22 +36,6 @@ struct shard_suppress {
     SHARD_ARRAY(struct sched_issue) withheld;
 };
 
-static bool is_shared(struct shard *s, const struct list_facts *node)
-{
-    return s->o.replicas != NULL && (node->shared || sched_shard_may_use(s, WIRE_LEVEL_PLACEMENT));
-}
-
-static struct list_facts node_facts(struct shard *s)
-{
-    return s->o.replicas == NULL ? (struct list_facts){.shared = false} : sched_list_facts(s->o.replicas);
-}
-
-bool sched_shard_suppress_is_shared(struct shard *s)
-{
-    const struct list_facts node = node_facts(s);
-    return is_shared(s, &node);
-}
-
 /* At first all jobs are checked, because an earlier leader may have failed before it could. */
 static void pass_news(struct shard *s, const struct suppress_news *news, uint64_t *seen)
 {
@@ -75,13 +58,13 @@ static void look_at_own(struct shard *s, struct shard_suppress *x)
 static void look_at_node(struct shard *s, struct shard_suppress *x)
 {
     struct suppress_news news;
-    const struct list_facts node = node_facts(s);
+    const struct list_facts node = sched_list_facts(s->o.replicas);
     bool changed = !x->borrows || node.version != x->node.version;
     x->node = node;
-    x->borrows = x->borrows || is_shared(s, &node);
-    x->blind = x->borrows && !sched_freshness_suffices(node.state, node.applied < sched_shard_confirmed(s),
-                                                       pr_mono_since(pr_clock_now().mono, s->led_since));
-    if (!x->borrows || !changed || node.counts.rows == 0)
+    x->borrows = true;
+    x->blind = !sched_freshness_suffices(node.state, node.applied < sched_shard_confirmed(s),
+                                         pr_mono_since(pr_clock_now().mono, s->led_since));
+    if (!changed || node.counts.rows == 0)
         return;
     sched_list_news(s->o.replicas, &news);
     pass_news(s, &news, &x->node_seen);
@@ -99,7 +82,7 @@ static struct shard_suppress *list_of(struct shard *s)
     }
     struct shard_suppress *x = s->suppress;
     look_at_own(s, x);
-    if (s->o.id != 0)
+    if (s->o.id != 0 && s->o.replicas != NULL)
         look_at_node(s, x);
     return x->blind || x->counts.rows > 0 || (x->borrows && x->node.counts.rows > 0) ? x : NULL;
 }
@@ -119,9 +102,7 @@ void sched_shard_suppress_prepare(struct shard *s, struct mail_heard *h)
     uint64_t keep_ms = s->config->suppression.unsubscribe.keep_ms;
     if (h->kind == MAIL_EVENT_UNSUBSCRIBED && h->until_ms == 0 && keep_ms > 0)
         h->until_ms = h->time_ms + keep_ms;
-    if (!sched_shard_may_use(s, WIRE_LEVEL_SERVICE))
-        h->authority = MAIL_AUTHORITY_USUAL;
-    h->elsewhere = h->elsewhere && s->o.id != 0 && sched_shard_suppress_is_shared(s);
+    h->elsewhere = h->elsewhere && s->o.id != 0 && s->o.replicas != NULL;
 }
 
 uint64_t sched_shard_suppress_honoured(const struct shard *s)
@@ -181,7 +162,7 @@ void sched_shard_suppress_group(struct shard *s, uint64_t msg_id, uint32_t group
         sched_shard_cannot_lead(s, "the record of a message cannot be read");
     if (rc != 0 ||
         pr_wire_envelope_decode(q.msg.envelope, &s->turn, &e) != 0 ||
-        !pr_mail_suppression_applies(&e, true) ||
+        !pr_mail_is_suppressible(&e) ||
         pr_qread_group_decode(&q.group, &s->turn, &ret->group) != 0) {
         ret->group.n_rcpts = 0;
         return;

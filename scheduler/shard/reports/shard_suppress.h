@@ -11,8 +11,6 @@ struct shard;
 
 /* Before an item is proposed. */
 void sched_shard_suppress_prepare(struct shard *s, struct mail_heard *h);
-/* True if all shards use the list of shard 0. */
-bool sched_shard_suppress_is_shared(struct shard *s);
 /* An index of the log of shard 0. This leader sends to nobody who was listed up to there, and has recalled their jobs. */
 uint64_t sched_shard_suppress_honoured(const struct shard *s);
 /* The list is on, and can be trusted. */

@@ -9,7 +9,6 @@
 #include "common/conf/delivery/policy.h"
 #include "common/delivery/tls_policy/sts.h"
 #include "common/mail/address.h"
-#include "common/wire/version.h"
 #include "scheduler/shard/reports/shard_dsn.h"
 #include "scheduler/shard/reports/shard_history.h"
 #include "scheduler/shard/shard_batch.h"
@@ -236,7 +235,7 @@ static void report(struct shard *s, const struct pr_tlsrpt_tally *t, pr_wall day
 
 /* ---- passes ---- */
 
-static bool is_on(struct shard *s) { return s->config->delivery.tls_reports.from != NULL && sched_shard_may_use(s, WIRE_LEVEL_ANYWHERE); }
+static bool is_on(struct shard *s) { return s->config->delivery.tls_reports.from != NULL; }
 
 static void begin_pass(struct shard *s)
 {

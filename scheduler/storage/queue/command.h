@@ -42,7 +42,7 @@ enum {
     CMD_TEXT_MAX = 1024,               /* a diagnostic; the encoder cuts longer ones */
     CMD_SIGNED_MAX = 4096,             /* cmd_result.signed_as */
     CMD_GATE_KEY_MAX = 512,
-    CMD_GATE_VALUE_MAX = 512 * 1024, /* above 64 KiB only from WIRE_LEVEL_PLACEMENT on */
+    CMD_GATE_VALUE_MAX = 512 * 1024,
     CMD_COUNT_MAX = 8192,              /* commands per entry */
     CMD_NOTE_KEY_MAX = 128,
     CMD_NOTE_VALUE_MAX = 1024,
@@ -67,17 +67,17 @@ enum cmd_type {
     CMD_EPOCH,
     CMD_BODY_REAP,
     CMD_FLOW_DROP,
-    CMD_REPLACE, /* from feature level WIRE_LEVEL_REPLACE on */
-    CMD_NOTES = 90, /* from feature level WIRE_LEVEL_NOTES on */
-    CMD_EVENTS,     /* this and the next: from WIRE_LEVEL_EVENTS on */
+    CMD_REPLACE,
+    CMD_NOTES = 90,
+    CMD_EVENTS,
     CMD_HEARD,
-    CMD_DICTIONARY, /* this and the next: from WIRE_LEVEL_PACKING on */
+    CMD_DICTIONARY,
     CMD_DICTIONARY_REAP,
-    CMD_CUSTOMERS, /* from WIRE_LEVEL_CUSTOMERS on */
-    CMD_STATS,     /* from WIRE_LEVEL_STATISTICS on */
-    CMD_INDEX,     /* from WIRE_LEVEL_SERVICE on: adds so many more messages to the index by tenant */
-    CMD_ERASE,     /* from WIRE_LEVEL_SERVICE on */
-    CMD_JOURNAL,   /* from WIRE_LEVEL_RECOVERY on */
+    CMD_CUSTOMERS,
+    CMD_STATS,
+    CMD_INDEX,     /* adds so many more messages to the index by tenant */
+    CMD_ERASE,
+    CMD_JOURNAL,
     CMD_TYPE_NR,
 };
 extern const char *const pr_cmd_type_names[CMD_TYPE_NR];
@@ -98,12 +98,12 @@ struct cmd_group {
 struct cmd_enqueue {
     uint64_t msg_id;
     struct cmd_token token; /* all zero: no dedup (mail made by the queue itself) */
-    uint64_t request;       /* fingerprint of what the token stands for; 0: not known. From WIRE_LEVEL_REQUEST on */
-    bool request_row;       /* with request: see fsm_requests.h. From WIRE_LEVEL_ISOLATION on */
-    bool lasting;           /* the token is the key of imported mail: see fsm_requests.h. From WIRE_LEVEL_STATISTICS on */
-    enum wire_key_life key_life; /* see fsm_requests.h. From WIRE_LEVEL_OUTCOMES on */
+    uint64_t request;       /* fingerprint of what the token stands for; 0: not known */
+    bool request_row;       /* with request: see fsm_requests.h */
+    bool lasting;           /* the token is the key of imported mail: see fsm_requests.h */
+    enum wire_key_life key_life; /* see fsm_requests.h */
     enum mail_kind kind;
-    bool states_kind; /* from WIRE_LEVEL_TYPED_FRAMES on; without it, replicas go by common/wire/old_callout.h */
+    bool states_kind; /* false in entries of 0.2.0: replicas go by common/wire/old_callout.h */
     uint64_t received_ms, expiry_ms;
     uint64_t check_ms; /* when the leader must check it next, for a delay warning or expiry */
     enum mail_class class_;
@@ -173,12 +173,12 @@ struct cmd_result {
     /* A ready-made DSN for the recipients with outcome PERM. It is queued, and they count as reported, only if this
      * command changes each of them from pending to failed. Otherwise it is dropped and the report stays owed. */
     const struct cmd_enqueue *bounce;
-    bool for_events; /* the entry has the rest; from WIRE_LEVEL_EVENTS on */
+    bool for_events; /* the entry has the rest */
     struct pr_slice source, local, tls;
     enum mail_stage stage;
-    struct pr_slice pool; /* of the flow for recipients that are still pending; empty: as before. From WIRE_LEVEL_ISOLATION on */
-    struct pr_slice signed_as; /* kept for them, and not read here; empty: as before. From WIRE_LEVEL_PACKING on */
-    struct pr_slice tenant;    /* of their flow, whose pool is then `pool` even if that is empty. From WIRE_LEVEL_SERVICE on */
+    struct pr_slice pool; /* of the flow for recipients that are still pending; empty: as before */
+    struct pr_slice signed_as; /* kept for them, and not read here; empty: as before */
+    struct pr_slice tenant;    /* of their flow, whose pool is then `pool` even if that is empty */
 };
 enum { CMD_RESULT_FOR_EVENTS = 1, CMD_RESULT_SIGNED = 2, CMD_RESULT_TENANT = 4 }; /* flags before its pool */
 
@@ -187,7 +187,7 @@ enum cmd_report_kind {
     CMD_REPORT_FAILURE, /* items are failed and unreported, and become reported */
     CMD_REPORT_DELAY,   /* items are pending and stay so */
     CMD_REPORT_EXPIRE,  /* items are pending (become expired and reported) or failed (become reported) */
-    CMD_REPORT_RETURN,  /* as EXPIRE, but pending items become failed; asked for by an operator. From WIRE_LEVEL_REPLACE on */
+    CMD_REPORT_RETURN,  /* as EXPIRE, but pending items become failed; asked for by an operator */
     CMD_REPORT_KIND_NR,
 };
 struct cmd_report_item {
@@ -235,7 +235,7 @@ struct cmd_notes {
     uint32_t n;
 };
 
-/* Turns the event log on or off, drops its oldest rows, or (from WIRE_LEVEL_RECOVERY on) skips numbers. */
+/* Turns the event log on or off, drops its oldest rows, or skips numbers. */
 enum cmd_events_op { CMD_EVENTS_OFF, CMD_EVENTS_ON, CMD_EVENTS_DROP, CMD_EVENTS_JUMP, CMD_EVENTS_OP_NR };
 struct cmd_events {
     enum cmd_events_op op;
@@ -261,7 +261,7 @@ enum cmd_stats_op {
     CMD_STATS_ADD,     /* adds a row that does no harm if it comes twice */
     CMD_STATS_SAMPLES, /* adds a row, and marks the statistics as made up */
     CMD_STATS_EDIT,    /* changes rows and sets the revision to `to`, if that is still `from` */
-    CMD_STATS_USAGE,   /* CMD_STATS_EVENTS with `usage`; from WIRE_LEVEL_SERVICE on */
+    CMD_STATS_USAGE,   /* CMD_STATS_EVENTS with `usage` */
     CMD_STATS_OP_NR,
 };
 struct cmd_stats {
@@ -279,7 +279,7 @@ enum cmd_journal_op {
     CMD_JOURNAL_ON,     /* `bytes` may wait */
     CMD_JOURNAL_DROP,   /* the rows [from, to), of so many `bytes`, are stored outside the cluster */
     CMD_JOURNAL_FINISH, /* in a restore: that recipient has had this final event. Only a replay ends a lease */
-    CMD_JOURNAL_REPLAY, /* applies the commands of `entry` as pr_fsm_replay does. From WIRE_LEVEL_OUTCOMES on */
+    CMD_JOURNAL_REPLAY, /* applies the commands of `entry` as pr_fsm_replay does */
     CMD_JOURNAL_OP_NR,
 };
 struct cmd_journal {

@@ -7,7 +7,7 @@
 #include "scheduler/storage/queue/command.h"
 #include "scheduler/storage/store/stage.h"
 
-/* Adds commands to the first entry of a restored shard. They need WIRE_LEVEL_RECOVERY. now_ms: wall clock. */
+/* Adds commands to the first entry of a restored shard. now_ms: wall clock. */
 PR_MUST_USE int pr_events_jump(struct stage *state, uint64_t now_ms, struct cmd_batch *batch);
 
 #endif

@@ -39,7 +39,7 @@ enum bulk_type {
     BULK_READ,     /* F: asks for a piece of a file */
     BULK_DATA,     /* S */
     BULK_CLOSE,    /* F: the checkpoint is no longer needed */
-    BULK_CHECK,    /* F: asks for a piece unless its hash is this one. Older versions do not know it */
+    BULK_CHECK,    /* F: asks for a piece unless its hash is this one */
     BULK_SAME,     /* S: the hash is the same */
     BULK_TYPE_NR,
 };

@@ -101,8 +101,6 @@ static void watch_leadership(struct raft_host *h)
         pr_raft_host_fatal(h, "cannot write a barrier to the log in %s: %s", h->dir, raft_strerror(rv));
 }
 
-void pr_raft_host_write_ahead(struct raft_host *h) { pr_disk_write_ahead(h->backend); }
-
 /* ------------------------------------------------------------------------------------------------------------ loop */
 
 static void begin_stop(struct raft_host *h);
@@ -421,7 +419,7 @@ static struct disk *backend_new(struct raft_host *h, struct disk_writes *writes)
         .dir = h->dir,
         .segment_bytes = h->settings.segment_bytes,
         .retry_ms = h->settings.disk_retry_ms,
-        .write_ahead = h->link == NULL, /* no other member could be older */
+        .write_ahead = true,
         .writes = writes,
         .data = h,
         .on_error = on_disk_error,

@@ -123,8 +123,6 @@ PR_MUST_USE int pr_raft_host_propose(struct raft_host *h, struct pr_buf *entry, 
 /* Number of proposals without an answer. Gather more commands while it is at your own limit (1 to 4 is best). */
 uint32_t pr_raft_host_inflight(const struct raft_host *h);
 
-/* Lets the log have several writes on their way (pr_disk_write_ahead). */
-void pr_raft_host_write_ahead(struct raft_host *h);
 /* Gives links to a host that was started without them. */
 void pr_raft_host_connect(struct raft_host *h, struct raft_link *link, struct raft_link *bulk);
 

@@ -26,7 +26,7 @@ struct disk_config {
     const char *dir;        /* copied; must exist */
     uint64_t segment_bytes; /* DISK_SEGMENT_MIN to DISK_SEGMENT_MAX, whole blocks of 4096 */
     uint32_t retry_ms;      /* 10..60000: between attempts when the disk is full */
-    bool write_ahead;       /* several writes may run at a time. Programs that do not know this refuse such a log */
+    bool write_ahead;       /* several writes may run at a time. Without it, segments have the first format */
     struct disk_writes *writes; /* disk_writes.h; may be NULL */
     void *data;
     void (*on_error)(void *data, const char *text); /* once; the text names the file */
@@ -61,8 +61,6 @@ void pr_disk_install(struct disk *d, struct raft_io *io);
 /* Stores both in one write, where set_term and set_vote take two. Returns RAFT_* as they do. */
 PR_MUST_USE int pr_disk_set_term_and_vote(struct disk *d, uint64_t term, uint64_t vote);
 
-/* Sets write_ahead from the next new segment on. */
-void pr_disk_write_ahead(struct disk *d);
 
 /* No file that exists now is used again. The log leaves them with its next few writes, and snapshots remove them. */
 void pr_disk_purge(struct disk *d);

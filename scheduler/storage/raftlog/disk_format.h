@@ -72,7 +72,7 @@ struct disk_header {
     uint64_t seq;        /* segments of a log are numbered from 1 without gaps */
     uint64_t size;       /* of the file, in bytes; whole blocks */
     uint64_t generation; /* random, new each time the file is reused */
-    bool ahead;          /* several writes may run at a time. Format 2; programs that only know 1 refuse it */
+    bool ahead;          /* several writes may run at a time. Format 2 */
 };
 /* Fills DISK_BLOCK bytes. */
 void pr_disk_header_encode(const struct disk_header *h, char *block);

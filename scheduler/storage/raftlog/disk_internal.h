@@ -104,7 +104,6 @@ struct disk {
     struct disk_term term;
     struct pr_buf manifest; /* the newest stored one */
 
-    atomic_bool ahead; /* of new segments */
 
     uint64_t volume_free; /* free bytes on the volume when last checked */
 
@@ -162,7 +161,7 @@ int pr_disk_remove(const char *dir, const char *name);
 /* Replaces a file completely or not at all: temporary file, sync, rename, sync of the directory. */
 int pr_disk_store_file(const char *dir, const char *name, struct pr_slice content);
 
-/* disk_segment.c: call these without the lock; they read only dir, config and ahead. */
+/* disk_segment.c: call these without the lock; they read only dir and config. */
 enum disk_haste {
     DISK_LEISURE, /* pauses between pieces, so that the log can write meanwhile */
     DISK_SOON,    /* no segment is ready */

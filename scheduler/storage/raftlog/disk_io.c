@@ -34,7 +34,6 @@ struct disk *pr_disk_new(const struct disk_config *config)
     pr_list_init(&d->done_puts);
     pr_list_init(&d->batch);
     pr_list_init(&d->flying);
-    d->ahead = config->write_ahead;
     return d;
 }
 
@@ -137,8 +136,6 @@ void pr_disk_stats(struct disk *d, struct pr_disk_stats *ret)
         ret->file_bytes += d->live[i].size;
     uv_mutex_unlock(&d->lock);
 }
-
-void pr_disk_write_ahead(struct disk *d) { d->ahead = true; }
 
 /* --------------------------------------------------------------------------------------------------------- completions */
 

@@ -87,7 +87,7 @@ static int fill(int fd, uint64_t size, enum disk_haste haste)
 int pr_disk_segment_make(const struct disk *d, uint64_t seq, enum disk_haste haste, struct disk_segment *ret)
 {
     char name[32];
-    *ret = (struct disk_segment){.seq = seq, .size = d->config.segment_bytes, .end = DISK_BLOCK, .ahead = d->ahead, .fd = -1};
+    *ret = (struct disk_segment){.seq = seq, .size = d->config.segment_bytes, .end = DISK_BLOCK, .ahead = d->config.write_ahead, .fd = -1};
     pr_disk_segment_name(name, "tmp", seq);
     int fd;
     int err = open_named(d, name, O_CREAT | O_TRUNC, &fd); /* without O_DSYNC: synced once, at the end */
@@ -108,7 +108,7 @@ int pr_disk_segment_reuse(const struct disk *d, const struct disk_segment *old, 
                           struct disk_segment *ret)
 {
     char name[32];
-    *ret = (struct disk_segment){.seq = seq, .size = old->size, .end = DISK_BLOCK, .ahead = d->ahead, .fd = -1};
+    *ret = (struct disk_segment){.seq = seq, .size = old->size, .end = DISK_BLOCK, .ahead = d->config.write_ahead, .fd = -1};
     pr_disk_segment_name(name, "spare", old->seq);
     int err = open_named(d, name, O_DSYNC, &ret->fd);
     if (err != 0)

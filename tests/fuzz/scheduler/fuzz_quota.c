@@ -62,7 +62,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct wire_peer_msg f;
     if (pr_wire_is_peer_msg(in) && pr_wire_peer_decode(in, &arena, &f) == 0) {
         pr_wire_peer_encode(&f, &out);
-        if ((f.level < WIRE_LEVEL_TYPED_FRAMES && !pr_slice_eq(in, pr_buf_slice(&out))) || pr_wire_peer_decode(pr_buf_slice(&out), &arena, &f) != 0)
+        if (pr_wire_peer_decode(pr_buf_slice(&out), &arena, &f) != 0)
             abort();
         pr_wire_peer_encode(&f, &again); /* protobuf has several spellings, but we have one */
         if (!pr_slice_eq(pr_buf_slice(&out), pr_buf_slice(&again)))

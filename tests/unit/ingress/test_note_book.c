@@ -14,7 +14,7 @@ enum { SHARD = PR_NOTE_SHARDS_MAX - 1, SENT_MAX = 256 };
 struct world {
     struct pr_note_book *book;
     uint64_t term; /* 0: no leader */
-    bool no_shards, old;
+    bool no_shards;
     char asked[SENT_MAX][PR_NOTE_KEY_MAX + 1];
     struct pr_note_item learned[SENT_MAX];
     size_t n_asked, n_learned;
@@ -27,11 +27,11 @@ static uint32_t on_shard(void *data, struct pr_slice key)
     return ((struct world *)data)->no_shards ? UINT32_MAX : SHARD;
 }
 
-static enum pr_note_leader on_leader(void *data, uint32_t shard, uint64_t *ret_term)
+static bool on_leader(void *data, uint32_t shard, uint64_t *ret_term)
 {
     const struct world *w = data;
     *ret_term = w->term;
-    return shard != SHARD || w->term == 0 ? PR_NOTE_LEADER_NONE : w->old ? PR_NOTE_LEADER_OLD : PR_NOTE_LEADER_OK;
+    return shard == SHARD && w->term != 0;
 }
 
 static void on_send(void *data, uint32_t shard, uint64_t term, const struct pr_slice *asked, size_t n_asked,
@@ -84,7 +84,7 @@ static void pass(struct world *w, uint64_t ms)
 static void answer(struct world *w, const char *key, const char *value, uint64_t age_ms, uint64_t left_ms)
 {
     const struct pr_note_item x = {pr_slice_str(key), pr_slice_str(value), age_ms, left_ms};
-    pr_note_answers(w->book, SHARD, false, &x, 1, w->now);
+    pr_note_answers(w->book, SHARD, &x, 1, w->now);
 }
 
 static void on_answered(struct pr_note_ask *ask) { ++*(unsigned *)ask->owner; }
@@ -140,19 +140,10 @@ static void test_nobody_answers(void **state)
     pass(w, 1);
     assert_int_equal(n, 1);
     assert_int_equal(a.state, PR_NOTE_UNKNOWN);
-    /* The cluster is being updated, and does not keep notes yet. */
-    w->term = 1;
-    const struct pr_note_item x = {.key = PR_SLICE_LIT("other")};
-    assert_int_equal(ask(w, &a, "other", &n), PR_NOTE_WAIT);
-    pr_note_answers(w->book, SHARD, true, &x, 1, w->now);
-    assert_int_equal(a.state, PR_NOTE_UNKNOWN);
-    /* The leader's version keeps no notes: nobody has to wait. */
-    w->old = true;
-    assert_int_equal(ask(w, &a, "third", &n), PR_NOTE_UNKNOWN);
     /* No node has been heard yet. */
     w->no_shards = true;
     assert_int_equal(ask(w, &a, "new", &n), PR_NOTE_UNKNOWN);
-    assert_int_equal(n, 2);
+    assert_int_equal(n, 1);
     world_free(w);
 }
 
@@ -289,10 +280,6 @@ static void test_questions_are_repeated(void **state)
     }
     pass(w, 10000);
     assert_true(n == 1 && a.state == PR_NOTE_UNKNOWN);
-    w->old = true; /* mail must not wait for an upgrade */
-    assert_int_equal(ask(w, &a, "k", &n), PR_NOTE_WAIT);
-    pass(w, 0);
-    assert_true(n == 2 && a.state == PR_NOTE_NONE);
     world_free(w);
 }
 

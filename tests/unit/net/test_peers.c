@@ -242,6 +242,26 @@ static void test_each_to_each(void **state)
     end(&all);
 }
 
+static void test_refused_peer(void **state)
+{
+    struct nodes all;
+    start(&all, *(const bool *)*state);
+    struct node *a = &all.node[0], *b = &all.node[1];
+    struct pr_peer peer = peer_of(&all, b);
+    peer.refused = true;
+    pr_peers_set(a->peers, CLUSTER, a->id, &peer, 1);
+    pr_peers_send(a->peers, b->id, PR_PEER_RAFT, 0, PR_SLICE_LIT("not sent"));
+    assert_int_equal(counts_of(a).dropped[PR_PEER_DROP_VERSION], 1);
+    unsigned before = a->n[PR_PEER_RAFT];
+    RUN_UNTIL(&all.loop, (pr_peers_send(b->peers, a->id, PR_PEER_RAFT, 0, PR_SLICE_LIT("not accepted")),
+                          counts_of(a).dropped[PR_PEER_DROP_VERSION] > 1));
+    assert_int_equal(a->n[PR_PEER_RAFT], before);
+    set_list(&all, a);
+    pr_peers_send(b->peers, a->id, PR_PEER_RAFT, 0, PR_SLICE_LIT("upgraded"));
+    RUN_UNTIL(&all.loop, pr_slice_eq_str(pr_buf_slice(&a->last), "upgraded"));
+    end(&all);
+}
+
 static void test_order_and_size(void **state)
 {
     const bool secured = *(const bool *)*state;
@@ -457,6 +477,7 @@ int main(void)
     }
     const struct CMUnitTest tests[] = {
         BOTH(test_each_to_each),   BOTH(test_order_and_size), BOTH(test_absent_and_full),       BOTH(test_list_changes),
+        BOTH(test_refused_peer),
         BOTH(test_other_cluster),  BOTH(test_threads),        cmocka_unit_test(test_spoofed),   cmocka_unit_test(test_bulk_socket_is_shared),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

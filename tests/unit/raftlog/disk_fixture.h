@@ -39,6 +39,7 @@ struct rig {
     uv_loop_t loop;
     struct raft_io io;
     struct disk *d;
+    bool always_ahead;
     bool closed, no_restart;
     unsigned open;     /* appends and puts without an answer */
     unsigned failures; /* told by on_error */
@@ -73,7 +74,7 @@ static inline int rig_open(struct rig *r, uint64_t needed)
 {
     struct pr_buf err = {0};
     const struct disk_config c = {
-        .loop = &r->loop, .dir = r->dir, .segment_bytes = 2 * MB, .retry_ms = 10, .write_ahead = pr_rng_below(&r->rng, 2) == 0, .data = r, .on_error = on_error};
+        .loop = &r->loop, .dir = r->dir, .segment_bytes = 2 * MB, .retry_ms = 10, .write_ahead = pr_rng_below(&r->rng, 2) == 0 || r->always_ahead, .data = r, .on_error = on_error};
     assert_int_equal(uv_loop_init(&r->loop), 0);
     r->closed = false;
     r->d = pr_disk_new(&c);

@@ -142,7 +142,8 @@ static void test_several_writes(void **state)
 {
     struct rig *r = *state;
     struct pr_disk_stats s;
-    pr_disk_write_ahead(r->d);
+    r->always_ahead = true;
+    rig_restart(r);
     for (int round = 0; round < 20; round++) {
         for (unsigned i = 0; i < 200; i++)
             rig_append(r, 1 + i % 3, i % 7 == 0 ? 60000 : 200);

@@ -3,7 +3,6 @@
 #include <stdarg.h>
 #include <stddef.h>
 
-#include "common/wire/version.h"
 #include "scheduler/member/access.h"
 #include "scheduler/member/cluster_map.h"
 
@@ -11,7 +10,7 @@
 
 enum { NOW_MS = 1000000, INGRESS = 1 << PR_ROLE_INGRESS, SCHEDULER = 1 << PR_ROLE_SCHEDULER };
 
-static struct cluster_map *cluster_of_one(uint32_t level)
+static struct cluster_map *cluster_of_one(void)
 {
     struct wire_member m = {.id = 1,
                             .name = PR_SLICE_LIT("one"),
@@ -19,8 +18,8 @@ static struct cluster_map *cluster_of_one(uint32_t level)
                             .incarnation = 11,
                             .address = PR_SLICE_LIT("tcp://one:7101"),
                             .key = PR_SLICE_LIT("key of one")};
-    return sched_cluster_map_new(&(struct wire_cluster){
-        .cluster_id = 7, .revision = 1, .next_id = 2, .n_homes = 1, .feature_level = level, .members = &m, .n = 1});
+    return sched_cluster_map_new(
+        &(struct wire_cluster){.cluster_id = 7, .revision = 1, .next_id = 2, .n_homes = 1, .members = &m, .n = 1});
 }
 
 /* Through the codec, as in a shard. */
@@ -65,7 +64,7 @@ static int admit(struct cluster_map **map, uint8_t mark, enum pr_role role, cons
 
 static void a_token_admits_once_in_its_role_and_time(void **state)
 {
-    struct cluster_map *map = cluster_of_one(WIRE_LEVEL_PLACEMENT);
+    struct cluster_map *map = cluster_of_one();
     (void)state;
     assert_int_equal(add_token(&map, 1, INGRESS, NOW_MS), 0);
     assert_int_equal(admit(&map, 2, PR_ROLE_INGRESS, "a", NOW_MS), PR_EDENIED);
@@ -83,7 +82,7 @@ static void a_token_admits_once_in_its_role_and_time(void **state)
 
 static void spent_tokens_make_room_for_new_ones(void **state)
 {
-    struct cluster_map *map = cluster_of_one(WIRE_LEVEL_PLACEMENT);
+    struct cluster_map *map = cluster_of_one();
     (void)state;
     for (unsigned i = 0; i < WIRE_JOIN_TOKENS_MAX; i++)
         assert_int_equal(add_token(&map, (uint8_t)i, INGRESS, NOW_MS), 0);
@@ -96,7 +95,7 @@ static void spent_tokens_make_room_for_new_ones(void **state)
 
 static void a_member_has_used_up_its_admission(void **state)
 {
-    struct cluster_map *map = cluster_of_one(WIRE_LEVEL_PLACEMENT);
+    struct cluster_map *map = cluster_of_one();
     const struct wire_member m = {.name = PR_SLICE_LIT("new"), .key = PR_SLICE_LIT("a"), .incarnation = 5};
     (void)state;
     assert_int_equal(add_token(&map, 1, SCHEDULER, NOW_MS), 0);
@@ -110,7 +109,7 @@ static void a_member_has_used_up_its_admission(void **state)
 
 static void only_the_disk_of_a_member_changes_its_address(void **state)
 {
-    struct cluster_map *map = cluster_of_one(WIRE_LEVEL_PLACEMENT);
+    struct cluster_map *map = cluster_of_one();
     struct access_edit e = {.op = ACCESS_UPDATE,
                             .member = {.name = PR_SLICE_LIT("one"), .address = PR_SLICE_LIT("tcp://moved:7101")}};
     (void)state;
@@ -123,14 +122,6 @@ static void only_the_disk_of_a_member_changes_its_address(void **state)
     sched_cluster_map_unref(map);
 }
 
-static void older_members_would_drop_the_tokens(void **state)
-{
-    struct cluster_map *map = cluster_of_one(WIRE_LEVEL_PLACEMENT - 1);
-    (void)state;
-    assert_int_equal(add_token(&map, 1, INGRESS, NOW_MS), PR_ECONFLICT);
-    sched_cluster_map_unref(map);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -138,7 +129,6 @@ int main(void)
         cmocka_unit_test(spent_tokens_make_room_for_new_ones),
         cmocka_unit_test(a_member_has_used_up_its_admission),
         cmocka_unit_test(only_the_disk_of_a_member_changes_its_address),
-        cmocka_unit_test(older_members_would_drop_the_tokens),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

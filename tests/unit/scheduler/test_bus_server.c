@@ -31,7 +31,7 @@ struct bench {
     uint32_t last_version, last_level;
     size_t last_leading; /* shards */
     size_t last_homes, last_further;
-    unsigned further_admission, not_leader;
+    unsigned not_leader;
     _Atomic unsigned told[WIRE_SHARDS_MAX]; /* of lanes */
 };
 
@@ -66,7 +66,6 @@ static void on_greeting(void *data, struct pr_bus *bus, struct pr_bus_msg *msg)
             b->last_leading += m.hello_ok.shards[i].leader;
         b->last_homes = m.hello_ok.n_shards;
         b->last_further = m.hello_ok.n_further;
-        b->further_admission = m.hello_ok.n_further == 0 ? 0 : m.hello_ok.further[0].admission;
     } else if (m.type == WIRE_ENQUEUE_ACK) {
         b->not_leader += m.enqueue_ack.shard == ABSENT && m.enqueue_ack.items[0].status == WIRE_ACK_NOT_LEADER;
     }
@@ -327,12 +326,11 @@ static void post_further(struct bench *b, enum bus_post_kind kind)
     sched_bus_server_post(b->server, p);
 }
 
-static struct pr_bus *lane_beside_further_shard(struct bench *b, enum wire_role role, uint32_t level)
+static struct pr_bus *lane_beside_further_shard(struct bench *b)
 {
     start(b, false);
     struct pr_bus *lane = connect_lane(b, "lane");
-    struct wire_msg m = hello(role, "edge", WIRE_VERSION);
-    m.hello.feature_level = level;
+    const struct wire_msg m = hello(WIRE_ROLE_INGRESS, "edge", WIRE_VERSION);
     post_shard(b, BUS_POST_SHARDS);
     post_further(b, BUS_POST_LEAD);
     post_further(b, BUS_POST_STATE);
@@ -349,7 +347,7 @@ static void test_replicas_come_and_go(void **state)
 {
     (void)state;
     struct bench b;
-    struct pr_bus *lane = lane_beside_further_shard(&b, WIRE_ROLE_INGRESS, WIRE_LEVEL_PLACEMENT);
+    struct pr_bus *lane = lane_beside_further_shard(&b);
     assert_int_equal(b.last_further, 1);
     post_further(&b, BUS_POST_REPLICA_GONE);
     RUN_UNTIL(&b.loop, b.last_further == 0);
@@ -362,19 +360,21 @@ static void test_replicas_come_and_go(void **state)
     end(&b);
 }
 
-static void test_older_deliverer_gets_only_homes(void **state)
+static void test_old_lane_is_refused(void **state)
 {
     (void)state;
     struct bench b;
-    struct pr_bus *old = lane_beside_further_shard(&b, WIRE_ROLE_DELIVERER, WIRE_LEVEL_PLACEMENT - 1);
-    assert_int_equal(b.last_further, 0);
-    assert_int_equal(b.told[FURTHER], 0);
-    /* So an ingress is told to avoid that shard. */
-    struct pr_bus *lane = connect_lane(&b, "new");
-    const struct wire_msg m = hello(WIRE_ROLE_INGRESS, "new", WIRE_VERSION);
+    start(&b, false);
+    struct pr_bus *lane = connect_lane(&b, "lane");
+    struct wire_msg m = hello(WIRE_ROLE_DELIVERER, "out-1", WIRE_VERSION);
+    m.hello.feature_level = WIRE_LEVEL_OLDEST - 1;
     RUN_UNTIL(&b.loop, say(lane, &m));
-    close_lane(&b, old);
-    RUN_UNTIL(&b.loop, b.further_admission > 0);
+    assert_true(say(lane, &(struct wire_msg){.type = WIRE_HEARTBEAT})); /* its answer shows that HELLO was read */
+    RUN_UNTIL(&b.loop, b.greetings > 0);
+    assert_int_equal(lanes(&b), 0);
+    m.hello.feature_level = WIRE_LEVEL_OLDEST;
+    assert_true(say(lane, &m));
+    RUN_UNTIL(&b.loop, lanes(&b) == 1);
     close_lane(&b, lane);
     end(&b);
 }
@@ -388,7 +388,7 @@ int main(void)
         cmocka_unit_test(test_stolen_routing_id),
         cmocka_unit_test(test_leads_when_open),
         cmocka_unit_test(test_replicas_come_and_go),
-        cmocka_unit_test(test_older_deliverer_gets_only_homes),
+        cmocka_unit_test(test_old_lane_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

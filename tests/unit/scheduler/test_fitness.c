@@ -49,7 +49,7 @@ static void test_lanes(void **state)
     assert_int_equal(next_leader(&t, false), 1);
     t.states[0].lanes = t.states[2].lanes = 0;
     assert_int_equal(next_leader(&t, false), 0);
-    t.states[0].counts_lanes = false; /* an older version */
+    t.states[0].counts_lanes = false; /* not heard yet */
     assert_int_equal(next_leader(&t, false), 1);
 }
 

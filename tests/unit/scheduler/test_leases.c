@@ -7,7 +7,6 @@
 
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
-#include "common/wire/version.h"
 #include "scheduler/state/leases.h"
 
 #include <cmocka.h>
@@ -100,7 +99,6 @@ static void step_node(struct world *w, unsigned i)
     struct wire_cluster c = {.revision = OLD_RECORD,
                              .next_id = w->n + 1,
                              .n_homes = 2,
-                             .feature_level = WIRE_LEVEL_RECOVERY,
                              .members = w->members,
                              .n = w->n,
                              .places = w->places,

@@ -8,7 +8,6 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
-#include "common/wire/version.h"
 #include "scheduler/member/cluster_map.h"
 #include "scheduler/member/placement.h"
 #include "scheduler/member/recovery.h"
@@ -43,13 +42,8 @@ static int begin(void **state)
     struct wire_shard_report led[] = {group(0), group(1)};
     for (size_t i = 0; i < NODES; i++)
         w->members[i] = (struct wire_member){.id = i + 1, .name = pr_slice(&"abcde"[i], 1), .voter = true};
-    w->c = (struct wire_cluster){.cluster_id = 1,
-                                 .revision = 10,
-                                 .next_id = NODES + 1,
-                                 .n_homes = 2,
-                                 .feature_level = WIRE_LEVEL_RECOVERY,
-                                 .members = w->members,
-                                 .n = NODES};
+    w->c = (struct wire_cluster){
+        .cluster_id = 1, .revision = 10, .next_id = NODES + 1, .n_homes = 2, .members = w->members, .n = NODES};
     w->d = sched_directory_new();
     w->now.ms = 1000;
     sched_directory_hear(w->d, 1, &(struct wire_node_report){.led = led, .n = 2}, w->now);
@@ -110,8 +104,6 @@ static void test_refusals(void **state)
     assert_string_equal(order(w, 1, (struct recovery_wish){0}), "");
     assert_true(sched_recovery_is_down(&w->remains));
     assert_int_equal(w->order.member, 4);
-    w->c.feature_level--;
-    refused(w, 1, false, "older version");
 }
 
 static void test_the_later_term_wins_over_the_longer_log(void **state)

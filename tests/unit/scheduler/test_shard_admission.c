@@ -5,7 +5,6 @@
 
 #include <cmocka.h>
 
-#include "common/wire/version.h"
 #include "scheduler/shard/mail/shard_admission.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_parts.h"
@@ -17,7 +16,6 @@ struct scene {
     struct world *world;
     struct shard shard;
     struct pr_config config;
-    struct lane_facts lane;
     char content[PART];
     uint64_t last_id;
 };
@@ -27,14 +25,12 @@ static int scene_new(void **state)
     struct scene *x = *state = pr_new(struct scene);
     struct shard *s = &x->shard;
     x->world = world_new(false);
-    x->lane.level = WIRE_LEVEL_SERVICE;
     s->config = &x->config;
     s->shares = (struct pr_shard_shares){.gathered_bytes = 4 << 20, .window_bytes = MIB};
     s->kv = x->world->kv;
     s->fsm = x->world->fsm;
     s->stage = pr_fsm_stage(s->fsm);
     pr_map_init(&s->lanes, 0);
-    (void)pr_map_put(&s->lanes, 1, &x->lane);
     sched_shard_parts_init(s);
     sched_shard_set_space(s, 100 << 20, 0);
     return 0;
@@ -82,16 +78,13 @@ static void test_only_tenant_gets_all(void **state) { assert_int_equal(flood(*st
 static void test_space(void **state)
 {
     struct scene *x = *state;
-    const struct peer from = {.lane_id = 1};
     struct wire_enqueue_item it = {.tenant = PR_SLICE_LIT("trial"), .body = pr_slice(x->content, PART)};
     assert_int_equal(upload(x, "bank", 1000, false), WIRE_ACK_OK);
     assert_in_range(flood(x, "trial", false), 37, 43);
     assert_int_equal(upload(x, "bank", PART, false), WIRE_ACK_OK);
-    assert_int_equal(sched_shard_judge_item(&x->shard, &from, &it), WIRE_ACK_OVER_SHARE);
-    x->lane.level--;
-    assert_int_equal(sched_shard_judge_item(&x->shard, &from, &it), WIRE_ACK_FULL);
+    assert_int_equal(sched_shard_judge_item(&x->shard, &it), WIRE_ACK_OVER_SHARE);
     it.exempt = true;
-    assert_int_equal(sched_shard_judge_item(&x->shard, &from, &it), WIRE_ACK_OK);
+    assert_int_equal(sched_shard_judge_item(&x->shard, &it), WIRE_ACK_OK);
     assert_int_equal(flood(x, "default", false), 250);
 }
 

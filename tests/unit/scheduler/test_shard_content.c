@@ -5,7 +5,6 @@
 
 #include <cmocka.h>
 
-#include "common/wire/version.h"
 #include "scheduler/shard/mail/shard_content.h"
 #include "scheduler/shard/mail/shard_jobs.h"
 #include "scheduler/shard/shard_batch.h"
@@ -91,28 +90,6 @@ static void test_damaged_one_is_asked_for(void **state)
     assert_false(proposes(x, &x->bare, WIRE_ACK_OK));
 }
 
-static void to_peer(void *data, uint64_t to, enum pr_peer_channel channel, uint32_t shard, struct pr_slice frame)
-{
-    (void)data;
-    (void)to;
-    (void)channel;
-    (void)shard;
-    (void)frame;
-}
-
-static void test_waits_for_the_level(void **state)
-{
-    struct scene *x = *state;
-    struct wire_cluster c = {.cluster_id = 1, .revision = 1, .n_homes = 1, .feature_level = WIRE_LEVEL_PACKING - 1};
-    x->shard->o.to_peer = to_peer;
-    x->shard->map = sched_cluster_map_new(&c);
-    assert_false(proposes(x, &x->attached, WIRE_ACK_BUSY));
-    assert_false(proposes(x, &x->bare, WIRE_ACK_BUSY));
-    assert_false(proposes(x, &(struct wire_packing){0}, WIRE_ACK_OK));
-    sched_cluster_map_unref(x->shard->map);
-    x->shard->map = NULL;
-}
-
 static struct wire_body_chunk ask(struct scene *x, bool as_stored, struct pr_slice dictionary)
 {
     uint64_t id = x->world->id;
@@ -149,7 +126,7 @@ static void test_jobs_with_long_groups_fit_their_frames(void **state)
     static const char group[GROUP_BYTES];
     struct scene *x = *state;
     struct shard *s = x->shard;
-    struct lane_facts lane = {.lane_id = 1, .level = WIRE_LEVEL_PACKING};
+    struct lane_facts lane = {.lane_id = 1};
     struct mail mail;
     s->o.metrics = sched_sm_metrics_new();
     pr_map_init(&s->lanes, 0);
@@ -178,7 +155,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_proposed_once, scene_new, scene_free),
         cmocka_unit_test_setup_teardown(test_damaged_one_is_asked_for, scene_new, scene_free),
-        cmocka_unit_test_setup_teardown(test_waits_for_the_level, scene_new, scene_free),
         cmocka_unit_test_setup_teardown(test_three_forms_of_content, scene_new, scene_free),
         cmocka_unit_test_setup_teardown(test_jobs_with_long_groups_fit_their_frames, scene_new, scene_free),
     };

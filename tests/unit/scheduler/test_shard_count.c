@@ -8,7 +8,6 @@
 #include "common/base/alloc.h"
 #include "common/base/rng.h"
 #include "common/wire/key_owners.h"
-#include "common/wire/version.h"
 #include "scheduler/member/planner.h"
 #include "scheduler/member/shard_count.h"
 
@@ -31,7 +30,7 @@ struct world {
     uint64_t steady_ms;
     size_t silent; /* the last members */
     unsigned slow; /* a shard applies the record in one step of so many */
-    bool old_lanes, empty, stuck /* new shards get no leader */;
+    bool empty, stuck /* new shards get no leader */;
 };
 
 static void keep(struct world *w, const struct wire_cluster *c)
@@ -103,7 +102,6 @@ static void step(struct world *w)
         struct simulated *s = &w->shards[i];
         if (pr_rng_next(&w->rng) % w->slow == 0 && !(w->stuck && s->report.revision == 0))
             apply(w, i);
-        s->report.old_lanes = w->old_lanes && i == 0;
         p->reports[i] = s->report.revision != 0 ? &s->report : NULL;
         open += s->open;
     }
@@ -156,7 +154,6 @@ static struct world *found(size_t n, uint32_t n_homes)
                              .revision = 1,
                              .next_id = 1,
                              .n_homes = n_homes,
-                             .feature_level = WIRE_LEVEL_PLACEMENT,
                              .members = pr_arena_zalloc(&arena, WIRE_MEMBERS_MAX * sizeof *c.members)};
     set_members(w, &c, n);
     for (size_t i = 0; i < n && i < 5; i++)
@@ -281,23 +278,6 @@ static void test_new_shards_wait_for_a_new_member(void **state)
     end(w);
 }
 
-static void test_old_lanes_keep_the_homes_open(void **state)
-{
-    struct world *w = found(3, 4);
-    (void)state;
-    w->old_lanes = true;
-    resize(w, 6, 5);
-    assert_int_equal(homes(w, WIRE_SHARD_OPEN), 4);
-    assert_int_equal(w->c.n_places, 4);
-    w->old_lanes = false;
-    run(w, 2);
-    assert_int_equal(homes(w, WIRE_SHARD_OPEN), 0);
-    w->old_lanes = true;
-    run(w, 1);
-    assert_int_equal(homes(w, WIRE_SHARD_OPEN), 4);
-    end(w);
-}
-
 static void test_numbers_do_not_run_out(void **state)
 {
     struct world *w = found(3, WIRE_HOMES_MAX);
@@ -324,11 +304,9 @@ static void test_any_history(void **state)
         for (int i = 0; i < 12; i++) {
             n = pr_rng_next(&w->rng) % 2 == 0 ? 3 : 4 + pr_rng_next(&w->rng) % 4;
             w->empty = pr_rng_next(&w->rng) % 4 != 0;
-            w->old_lanes = pr_rng_next(&w->rng) % 8 == 0;
             resize(w, n, 1 + (unsigned)(pr_rng_next(&w->rng) % 12));
         }
         w->slow = 1;
-        w->old_lanes = false;
         w->steady_ms = SHARD_COUNT_STEADY_MS;
         run(w, 5);
         size_t open = homes(w, WIRE_SHARD_OPEN) + further(w, WIRE_SHARD_OPEN);
@@ -345,7 +323,6 @@ int main(void)
         cmocka_unit_test(test_shard_0_closes_when_the_added_shards_are_led),
         cmocka_unit_test(test_growing_and_shrinking),
         cmocka_unit_test(test_new_shards_wait_for_a_new_member),
-        cmocka_unit_test(test_old_lanes_keep_the_homes_open),
         cmocka_unit_test(test_numbers_do_not_run_out),
         cmocka_unit_test(test_any_history),
     };

@@ -6,7 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/wire/version.h"
-#include "scheduler/shard/admin/shard_admin.h"
+#include "scheduler/shard/shard_internal.h"
 
 #include <cmocka.h>
 
@@ -19,62 +19,23 @@ static void to_peer(void *data, uint64_t to, enum pr_peer_channel channel, uint3
     (void)frame;
 }
 
-/* The leader's answer to a request that names no message. */
-static int answer(struct shard *s, enum admin_action action)
-{
-    struct admin_request *r = sched_admin_request_new(action);
-    r->selection.end = UINT64_MAX; /* this shard has no clock */
-    sched_shard_on_admin(s, r);
-    assert_true(r->done);
-    int status = r->status;
-    sched_admin_request_unref(r);
-    return status;
-}
-
 static void test_level(void **state)
 {
-    static const enum admin_action guarded[] = {ADMIN_BOUNCE, ADMIN_REDIRECT, ADMIN_REQUEUE};
     struct shard *s = pr_new(struct shard);
-    struct wire_cluster c = {.cluster_id = 1, .revision = 1, .n_homes = 1};
     (void)state;
-    s->leading = true;
-    for (size_t i = 0; i < PR_ARRAY_LEN(guarded); i++) {
-        s->o.to_peer = NULL;
-        assert_int_equal(answer(s, guarded[i]), 0); /* alone */
-        s->o.to_peer = to_peer;
-        assert_int_equal(answer(s, guarded[i]), PR_EVERSION); /* no record yet */
-        for (uint32_t level = 0; level <= WIRE_FEATURE_LEVEL; level++) {
-            c.feature_level = level;
-            s->map = sched_cluster_map_new(&c);
-            assert_int_equal(answer(s, guarded[i]), level < WIRE_LEVEL_REPLACE ? PR_EVERSION : 0);
-            assert_int_equal(answer(s, ADMIN_HOLD), 0); /* older than levels are */
-            sched_cluster_map_unref(s->map);
-            s->map = NULL;
-        }
-    }
-    pr_free(s);
-}
-
-/* A leader that does not know of limits set by hand would exceed them. */
-static void test_limits(void **state)
-{
-    struct shard *s = pr_new(struct shard);
-    struct wire_cluster c = {.cluster_id = 1, .revision = 1, .n_homes = 1, .feature_level = WIRE_LEVEL_LIMITS - 1};
-    (void)state;
-    s->leading = true;
+    assert_true(sched_shard_may_use(s, WIRE_FEATURE_LEVEL)); /* alone */
     s->o.to_peer = to_peer;
-    s->map = sched_cluster_map_new(&c);
-    struct admin_request *r = sched_admin_request_new(ADMIN_SUSPEND);
-    r->suspension.of = SUSPENSION_OF_LIMITS;
-    sched_shard_on_admin(s, r);
-    assert_true(r->done && r->status == PR_EVERSION);
-    sched_admin_request_unref(r);
+    assert_false(sched_shard_may_use(s, WIRE_FEATURE_LEVEL)); /* no record yet */
+    s->map = sched_cluster_map_new(
+        &(struct wire_cluster){.cluster_id = 1, .revision = 1, .n_homes = 1, .feature_level = WIRE_LEVEL_OLDEST});
+    assert_true(sched_shard_may_use(s, WIRE_LEVEL_OLDEST));
+    assert_false(sched_shard_may_use(s, WIRE_LEVEL_OLDEST + 1));
     sched_cluster_map_unref(s->map);
     pr_free(s);
 }
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_level), cmocka_unit_test(test_limits)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_level)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* Frames between the replicas of a shard, at each feature level. */
+/* Frames between the replicas of a shard. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,71 +12,40 @@ static const struct quota_grant_item given = {.serial = 6, .total = 7, .use_ms =
 static const struct quota_ask_item wanted = {
     {"t/x", 3}, 1, {2, 3, 4, 5, 86400000, 6, true, true}, MAIL_CLASS_BULK, 7, 8, 9, 10, 11, true, true, 0, 0};
 
-static bool writes(struct wire_peer_msg m, uint32_t level, struct pr_slice expected)
+/* expected: the octets that 0.6.0 writes for it. */
+static void check_frame(const struct wire_peer_msg *m, struct pr_slice expected)
 {
-    struct pr_buf b = {0};
-    m.level = level;
-    pr_wire_peer_encode(&m, &b);
-    bool same = pr_slice_eq(pr_buf_slice(&b), expected);
-    pr_buf_fini(&b);
-    return same;
-}
-
-/* The layout that older members read, octet for octet. */
-static void test_frames_for_older_members(void **unused)
-{
-    static const char old[] = "Q\1\2"
-                              "\1\0\0\0"
-                              "\2\0\0\0"
-                              "\3\0\0\0\0\0\0\0"
-                              "\4\0\0\0\0\0\0\0"
-                              "\5\0\0\0\0\0\0\0"
-                              "\1\0\0\0"
-                              "\6\0\0\0\0\0\0\0"
-                              "\7\0\0\0\0\0\0\0";
-    const struct wire_peer_msg grant = {.type = WIRE_PEER_QUOTA_GRANT, .grant = {1, 3, 2, 4, 5, &given, 1, {8}}};
-    const struct wire_peer_msg clock = {.type = WIRE_PEER_CLOCK, .clock = {.wall = {2}, .lacks_rows = true}};
     struct pr_arena arena = {0};
+    struct pr_buf first = {0}, again = {0};
     struct wire_peer_msg back;
-    (void)unused;
-    assert_true(writes(grant, WIRE_LEVEL_CAMPAIGN, pr_slice(old, sizeof old - 1)));
-    assert_int_equal(pr_wire_peer_decode(pr_slice(old, sizeof old - 1), &arena, &back), 0);
-    assert_true(back.level == WIRE_LEVEL_CAMPAIGN && back.grant.items[0].use_ms == QUOTA_USE_MS &&
-                back.grant.asked.ms == 0);
-    assert_true(writes(clock, WIRE_LEVEL_ISOLATION, PR_SLICE_LIT("C\2\0\0\0\0\0\0\0\1")));
-    assert_true(pr_wire_is_peer_msg(PR_SLICE_LIT("W\1"))); /* so Raft does not get it */
-    assert_int_equal(pr_wire_peer_decode(PR_SLICE_LIT("W\1"), &arena, &back), PR_EVERSION);
+    pr_wire_peer_encode(m, &first);
+    assert_true(pr_slice_eq(pr_buf_slice(&first), expected));
+    assert_true(pr_wire_is_peer_msg(expected));
+    assert_int_equal(pr_wire_peer_decode(expected, &arena, &back), 0);
+    pr_wire_peer_encode(&back, &again);
+    assert_true(pr_slice_eq(pr_buf_slice(&again), expected));
+    assert_int_equal(pr_wire_peer_decode(pr_slice_head(expected, expected.len - 1), &arena, &back), PR_EPARSE);
+    pr_buf_fini(&first);
+    pr_buf_fini(&again);
     pr_arena_fini(&arena);
 }
 
-/* The hand-packed form has every field, so it shows whether one was lost or changed places. */
 static void test_nothing_is_lost(void **unused)
 {
-    const struct wire_peer_msg all[] = {
-        {.type = WIRE_PEER_CLOCK, .clock = {.wall = {1700000000000}, .lacks_rows = true}},
-        {.type = WIRE_PEER_QUOTA_ASK, .relayed = true, .ask = {1, 2, 3, 4, 5, &wanted, 1, {6}, {"why", 3}}},
-        {.type = WIRE_PEER_QUOTA_GRANT, .grant = {1, 3, 2, 4, 5, &given, 1, {8}}},
-    };
     (void)unused;
-    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++) {
-        for (uint32_t level = WIRE_LEVEL_ISOLATION; level <= WIRE_LEVEL_TYPED_FRAMES; level++) {
-            struct pr_arena arena = {0};
-            struct pr_buf packed = {0}, b = {0};
-            struct wire_peer_msg m = all[i], back;
-            m.level = WIRE_LEVEL_ISOLATION;
-            pr_wire_peer_encode(&m, &packed);
-            m.level = level;
-            pr_wire_peer_encode(&m, &b);
-            assert_true(pr_wire_is_peer_msg(pr_buf_slice(&b)));
-            assert_int_equal(pr_wire_peer_decode(pr_buf_slice(&b), &arena, &back), 0);
-            assert_int_equal(back.level, level);
-            assert_true(writes(back, WIRE_LEVEL_ISOLATION, pr_buf_slice(&packed)));
-            assert_int_equal(pr_wire_peer_decode(pr_slice(b.ptr, b.len - 1), &arena, &back), PR_EPARSE);
-            pr_buf_fini(&packed);
-            pr_buf_fini(&b);
-            pr_arena_fini(&arena);
-        }
-    }
+    check_frame(&(struct wire_peer_msg){.type = WIRE_PEER_CLOCK, .clock = {.wall = {2}, .lacks_rows = true}},
+                PR_SLICE_LIT("\x0a\x0b\x09\2\0\0\0\0\0\0\0\x10\1"));
+    check_frame(&(struct wire_peer_msg){.type = WIRE_PEER_QUOTA_GRANT, .grant = {1, 3, 2, 4, 5, &given, 1, {8}}},
+                PR_SLICE_LIT("\x1a\x18\x08\1\x10\3\x18\2\x20\4\x28\5"
+                             "\x32\x0a\x08\6\x10\7\x18\x09\x20\1\x28\1"
+                             "\x38\x08"));
+    check_frame(&(struct wire_peer_msg){.type = WIRE_PEER_QUOTA_ASK,
+                                        .relayed = true,
+                                        .ask = {1, 2, 3, 4, 5, &wanted, 1, {6}, {"why", 3}}},
+                PR_SLICE_LIT("\x12\x40\x08\1\x10\2\x18\3\x20\4\x28\5"
+                             "\x32\x2d\x0a\3t/x\x10\1\x18\2\x20\3\x28\4\x30\5\x38\x80\xb8\x99\x29\x40\6\x48\1"
+                             "\x50\2\x58\7\x60\x08\x68\x09\x70\x0a\x78\x0b\x80\1\1\x88\1\1\x90\1\1"
+                             "\x38\6\x42\3why\x78\1"));
 }
 
 static void test_refusals(void **unused)
@@ -96,7 +65,6 @@ static void test_refusals(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_frames_for_older_members),
         cmocka_unit_test(test_nothing_is_lost),
         cmocka_unit_test(test_refusals),
     };

@@ -40,9 +40,16 @@ static void test_level(void **state)
     };
     for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++)
         assert_int_equal(pr_wire_cluster_level(rows[i].present, rows[i].levels, rows[i].n), rows[i].want);
-    assert_true(pr_wire_level_admits(2, 2));
-    assert_true(pr_wire_level_admits(2, 3));
-    assert_false(pr_wire_level_admits(2, 1));
+    enum { OLDEST = WIRE_LEVEL_OLDEST };
+    assert_true(pr_wire_level_admits(OLDEST, OLDEST));
+    assert_true(pr_wire_level_admits(OLDEST, OLDEST + 1));
+    assert_false(pr_wire_level_admits(OLDEST + 1, OLDEST));
+    assert_false(pr_wire_level_admits(OLDEST - 1, OLDEST - 1));
+    /* A stopped cluster of an older release starts when its members have said that they are upgraded. */
+    assert_false(pr_wire_level_runs_beside(OLDEST - 1, 0));
+    assert_true(pr_wire_level_runs_beside(OLDEST - 1, OLDEST));
+    assert_true(pr_wire_level_runs_beside(OLDEST, 0));
+    assert_false(pr_wire_level_runs_beside(OLDEST, OLDEST - 1));
 }
 
 static struct wire_msg round_trip(const struct wire_msg *in, struct pr_arena *arena)
