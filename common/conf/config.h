@@ -253,7 +253,6 @@ struct pr_config {
         char *zone; /* NULL: none */
         uint64_t replace_after_ms, heal_after_ms; /* 0: never automatically */
         uint64_t retire_after_ms;
-        bool limit_failover;
         struct pr_conf_node *listed;
         size_t n_listed;
         char *address; /* of our scheduler, if the list does not have it; NULL: none */
@@ -305,7 +304,7 @@ struct pr_config {
 
     struct {
         bool enabled; /* see pr_config_events_on */
-        bool refusals, subjects, yield_to_mail;
+        bool subjects, yield_to_mail;
         uint64_t keep_ms, size_bytes;
         struct pr_conf_consumer *consumers;
         size_t n_consumers;
@@ -319,9 +318,6 @@ struct pr_config {
     struct pr_conf_suppression suppression;
     struct pr_conf_feedback feedback;
     struct pr_conf_customers customers;
-    struct {
-        bool mail, event_log, admin_api;
-    } fair_shares;
     struct pr_conf_backup backup;
 
     struct {
@@ -354,9 +350,7 @@ struct pr_config {
         } tls_reports;
         struct pr_conf_names status_filter;
         char *credentials_table; /* next hop or host -> login:password; NULL: none */
-        bool credentials_by_sender, credentials_any_spelling, tls_required_header;
-        bool source_by_domain;
-        bool warmup_by_volume;
+        bool credentials_by_sender, tls_required_header;
         enum { PR_CREDENTIALS_VERIFIED, PR_CREDENTIALS_REQUIRED, PR_CREDENTIALS_OPTIONAL } credentials_tls;
         struct pr_conf_names credentials_mechanisms;
         struct pr_conf_credentials *credentials;
@@ -390,8 +384,6 @@ struct pr_config {
     struct pr_conf_reply *replies;
     size_t n_replies;
     char *reply_file; /* NULL: the shipped rules */
-    bool adaptive_replies;
-    bool count_refusals;
     char *provider_file; /* NULL, "shipped" or a path: its entries are in providers and limits */
 
     struct pr_conf_route *routes;

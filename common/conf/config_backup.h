@@ -9,7 +9,6 @@ struct pr_conf_backup {
     char *key_file;
     uint64_t every_ms;
     unsigned keep;
-    bool fencing;
     struct {
         char *endpoint; /* NULL: Amazon's for the region */
         char *region, *credentials_file;

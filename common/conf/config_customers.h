@@ -23,7 +23,6 @@ struct pr_conf_webhooks {
     char *ca_file; /* NULL: the system's authorities */
     unsigned connections;
     uint64_t timeout_ms, retry_max_ms;
-    bool skip_refused;
 };
 
 struct pr_conf_customers {
@@ -31,11 +30,8 @@ struct pr_conf_customers {
     bool self_service;
     struct pr_conf_sending_domains domains;
     struct pr_conf_names own_tenants;
-    bool own_tenants_shared;
     struct pr_conf_webhooks webhooks;
-    bool narrow_credentials, domain_claims, refuse_ambiguous_delete, protect_domains, hide_client;
-    unsigned deletion_notices; /* 0: no limit */
-    enum { PR_PURGE_NEVER, PR_PURGE_ON_REUSE, PR_PURGE_AT_ONCE } purge_deleted;
+    bool hide_client;
 };
 
 #endif

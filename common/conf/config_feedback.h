@@ -23,7 +23,7 @@ struct pr_conf_feedback {
         struct pr_conf_feedback_scope scope;
         char *domain; /* NULL: that of the sender */
         char *prefix;
-        bool via_relay, with_notify, keep_aligned;
+        bool via_relay;
     } verp;
     char **complaint_addresses;
     size_t n_complaint_addresses;

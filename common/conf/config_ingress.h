@@ -252,8 +252,6 @@ struct pr_conf_ingress {
         size_t n;
     } mark_fields[MAIL_FIELD_NR]; /* header fields that name marks or carry the sender's data */
     struct pr_conf_names dialects;
-    bool all_hosted_fields;
-    bool strict_placeholders, detect_list_mail;
     struct pr_cidr *trusted_networks;
     size_t n_trusted_networks;
     char **own_domains;
@@ -334,7 +332,6 @@ struct pr_conf_ingress {
     struct pr_conf_ingress_rate *rates;
     size_t n_rates;
     unsigned rates_of; /* bits 1 << enum pr_rate_of: everything that some entry limits */
-    bool rates_by_credential;
     unsigned transactional_reserve; /* percent */
     bool rates_refuse; /* refuse if no queue node answers */
     struct {
@@ -344,9 +341,6 @@ struct pr_conf_ingress {
         unsigned max_connections, max_connections_per_client;
         struct pr_cidr *proxy_networks;
         size_t n_proxy_networks;
-        bool strict_substitutions;
-        bool tags_in_header; /* as in 0.2.0 */
-        bool deduplicate_batches, whole_batches, remember_mailings;
     } http; /* messages over HTTP */
     struct pr_conf_listener *local; /* unix socket for the sendmail command; NULL: off */
     struct pr_conf_listener *forward; /* unix socket for mail that postrider-local forwards; NULL: no route needs it */

@@ -20,7 +20,6 @@ struct pr_conf_local {
     uint64_t mailbox_bytes; /* 0: no limit */
     uint64_t timeout_ms;
     unsigned concurrency;
-    bool destination_per_user;
     struct {
         char *base;
         struct pr_conf_names mailboxes, uids, gids;

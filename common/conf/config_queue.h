@@ -45,7 +45,6 @@ struct pr_conf_queue {
     uint64_t *retry_ms;
     size_t n_retry;
     uint64_t retry_transactional_ms; /* 0: none */
-    bool probe_unreachable;
     unsigned retry_jitter_percent;
     uint64_t hold_time_ms; /* time after which the leases of a silent deliverer end */
     uint64_t free_space_low, free_space_floor; /* below low: refuse mail (452); below floor: stop in an orderly way */

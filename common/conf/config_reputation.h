@@ -19,7 +19,7 @@ struct pr_conf_thresholds {
 };
 
 struct pr_conf_guard {
-    bool enabled, exempt_transactional, by_class;
+    bool enabled, exempt_transactional;
     uint64_t window_ms;
     unsigned min_recipients, min_complaints;
     struct pr_conf_thresholds slow, suspend;

@@ -92,7 +92,6 @@ static inline const struct pr_hop_kind *pr_route_kind(const struct pr_conf_route
 struct pr_conf_routing {
     struct pr_conf_names recipient_tables, sender_tables;
     char *socket_directory;
-    bool follow_changes;
 };
 
 #endif

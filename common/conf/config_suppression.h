@@ -12,7 +12,7 @@ struct pr_conf_suppress_cause {
     uint64_t keep_ms; /* 0: for ever */
 };
 struct pr_conf_suppression {
-    bool enabled, null_sender, import_needs_cause;
+    bool enabled;
     enum pr_suppressed_then at_injection;
     struct pr_conf_suppress_cause bounce, complaint, unsubscribe;
 };

@@ -162,7 +162,8 @@ void pr_conf_provider_file_add(struct pr_config *c, struct conf_node *root, cons
         pr_conf_report_file(report, dir, rules);
     if (setting == NULL)
         name = pr_slice_str(CONF_SHIPPED);
-    if (name.len == 0 || pr_slice_eq_str(name, "none") || pr_slice_eq_str(pr_slice_str(report->file), PR_CONF_RUNNING))
+    if (root->kind != CONF_NODE_MAP || name.len == 0 || pr_slice_eq_str(name, "none") ||
+        pr_slice_eq_str(pr_slice_str(report->file), PR_CONF_RUNNING))
         return;
     if (setting != NULL && !pr_slice_eq_str(name, CONF_SHIPPED)) {
         path = pr_conf_path_in(dir, name, &conf_impl(c)->arena);

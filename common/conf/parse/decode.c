@@ -427,12 +427,10 @@ static void decode_map(struct conf_decoder *d, const struct conf_item *parent, c
 {
     for (const struct conf_node *child = n->first; child != NULL; child = child->next) {
         const struct conf_item *item = pr_conf_schema_child(d->schema, parent, child->key);
-        if (skip_retired(d, parent == NULL ? NULL : parent->path, child))
-            continue;
-        if (item == NULL)
-            unknown_key(d, parent, element, child);
-        else
+        if (item != NULL)
             decode_item(d, item, child, base, element);
+        else if (!skip_retired(d, parent == NULL ? NULL : parent->path, child))
+            unknown_key(d, parent, element, child);
     }
 }
 

@@ -12,10 +12,6 @@
      .help = "Time from the start of one backup to the next."},
     {.path = "backup.keep", .type = CONF_UINT, FIELD(backup.keep), .def = "7", .min = 1, .max = 10000,
      .help = "Number of complete backups that are kept."},
-    {.path = "backup.fencing", .type = CONF_BOOL, FIELD(backup.fencing), .def = "true",
-     .help = "Pause delivery when the storage shows that this machine or cluster was replaced, reverted or cloned. "
-             "While another cluster writes there, `postrider restore` then needs --take-over, and a claim is refused. "
-             "A gap in the journal starts a backup at once."},
     SECTION("backup.s3", "For a backup.to that begins with s3://."),
     {.path = "backup.s3.endpoint", .type = CONF_STRING, FIELD(backup.s3.endpoint), .max = 512,
      .def_help = "Amazon's for the region",

@@ -9,35 +9,10 @@
     {.path = "customers.self_service", .type = CONF_BOOL, FIELD(customers.self_service), .def = "false",
      .help = "A credential with may_manage can manage its tenant's sending domains and credentials, by API and in the "
              "dashboard."},
-    {.path = "customers.narrow_credentials", .type = CONF_BOOL, FIELD(customers.narrow_credentials), .def = "true",
-     .help = "By default a new credential has all protections, and may use only its own class and bulk. Existing ones "
-             "keep their rights."},
     {.path = "customers.own_tenants", .type = CONF_STRING, .flags = CONF_F_LIST,
      FIELDS(customers.own_tenants.names, customers.own_tenants.n), .max = 64, .def_help = "none",
      .help = "Stored tenants that are your own applications. They may also send as the domains that dkim.keys names "
              "exactly. Remove a name once its deleted tenant has been removed."},
-    {.path = "customers.own_tenants_shared", .type = CONF_BOOL, FIELD(customers.own_tenants_shared), .def = "true",
-     .help = "own_tenants share one suppression list with mail that has no tenant, and may use each other's sending "
-             "domains. The reputation guard stops only their campaigns."},
-    {.path = "customers.purge_deleted", .type = CONF_ENUM, FIELD(customers.purge_deleted),
-     .def = "at_once", .choices = "never|on_reuse|at_once",
-     .help = "When a deleted tenant's queued mail bounces and its data is removed. on_reuse: when its name is "
-             "created again; never: both stay, hidden from the new tenant. /api/v2 and `tenant delete --mail` "
-             "always purge."},
-    {.path = "customers.domain_claims", .type = CONF_BOOL, FIELD(customers.domain_claims), .def = "true",
-     .help = "Adding a domain that another tenant has not verified makes a claim instead of getting 409. With "
-             "/api/v2 or self_service it always does."},
-    {.path = "customers.refuse_ambiguous_delete", .type = CONF_BOOL, FIELD(customers.refuse_ambiguous_delete),
-     .def = "true",
-     .help = "Deleting a domain that several tenants have added gets 409 unless the request names one. Otherwise it "
-             "deletes the holder's."},
-    {.path = "customers.protect_domains", .type = CONF_BOOL, FIELD(customers.protect_domains), .def = "true",
-     .help = "A claim takes a domain only once the holder's DKIM record is gone, and unsubscribes and complaints go on "
-             "stopping a domain's mail after it has changed hands."},
-    {.path = "customers.deletion_notices", .type = CONF_UINT, FIELD(customers.deletion_notices), .def = "2",
-     .max = 1000,
-     .help = "When a deleted tenant's mail bounces, each shard sends this many bounce messages; the other mail only "
-             "gets its events. 0: no limit."},
     {.path = "customers.hide_client", .type = CONF_BOOL, FIELD(customers.hide_client), .def = "true",
      .help = "The Received field of mail sent with a credential omits the client's address and the credential's ID."},
     SECTION("customers.domains",
@@ -97,14 +72,3 @@
     {.path = "customers.webhooks.retry_max", .type = CONF_DURATION, FIELD(customers.webhooks.retry_max_ms), .def = "5m",
      MS, .min = 10,
      .max = HOUR, .help = "Maximum retry delay. Delays start at 1s and double. Changing the webhook ends the delay."},
-    {.path = "customers.webhooks.skip_refused", .type = CONF_BOOL, FIELD(customers.webhooks.skip_refused),
-     .def = "true",
-     .help = "Set aside an event that a webhook refuses, and send the later ones. Otherwise they wait, except in the "
-             "formats of other services."},
-    SECTION("fair_shares", "Where the largest of several tenants is refused temporarily, so that the others are not."),
-    {.path = "fair_shares.mail", .type = CONF_BOOL, FIELD(fair_shares.mail), .def = "true",
-     .help = "Refuse its mail when the queue or an ingress is nearly full."},
-    {.path = "fair_shares.event_log", .type = CONF_BOOL, FIELD(fair_shares.event_log), .def = "true",
-     .help = "Refuse its mail, and retry it less often, before events.size drops other tenants' recent events."},
-    {.path = "fair_shares.admin_api", .type = CONF_BOOL, FIELD(fair_shares.admin_api), .def = "true",
-     .help = "Limit its API requests, changes, suppressions and retries."},

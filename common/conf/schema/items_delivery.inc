@@ -97,16 +97,6 @@
     {.path = "delivery.credentials_table", .type = CONF_STRING, FIELD(delivery.credentials_table), .max = 64,
      .help = "Table of logins for next hops not in credentials. Keys: the next hop as written in routes, then the host alone. Value: "
              "login:password. Its entries are secrets, like tokens."},
-    {.path = "delivery.source_by_domain", .type = CONF_BOOL, FIELD(delivery.source_by_domain), .def = "true",
-     .help = "The first messages for a domain in ten minutes leave from the same source of their pool, so they can share a connection."},
-    {.path = "delivery.warmup_by_volume", .type = CONF_BOOL, FIELD(delivery.warmup_by_volume), .def = "true",
-     .help = "A warm-up budget grows only after a day on which the provider accepted half of it. It keeps room for "
-             "transactional mail, and does not count our own bounces. Senders are warned of mail that will expire. "
-             "Otherwise it grows with the date."},
-    {.path = "delivery.credentials_any_spelling", .type = CONF_BOOL, FIELD(delivery.credentials_any_spelling),
-     .def = "true",
-     .help = "A key of credentials_table also matches if it adds :25, or has an IP address without brackets, :ssmtp "
-             "or :urd."},
     {.path = "delivery.credentials_by_sender", .type = CONF_BOOL, FIELD(delivery.credentials_by_sender), .def = "false",
      .help = "Look up the envelope sender, then its @domain, in that table before the next hop (Postfix: "
              "smtp_sender_dependent_authentication)."},

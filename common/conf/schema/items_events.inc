@@ -2,9 +2,6 @@
     SECTION("events", "The event log: what has happened to each recipient, in the replicated queue."),
     {.path = "events.enabled", .type = CONF_BOOL, FIELD(events.enabled), .def = "true",
      .help = "Keep the log. Consumers, statistics, suppression and feedback need it and turn it on."},
-    {.path = "events.refusals", .type = CONF_BOOL, FIELD(events.refusals), .def = "true",
-     .help = "Record refused submissions, and limits that are near or reached. Consumers and webhooks get these events "
-             "only if they list their kinds. SMTP logins are then refused at RCPT rather than at MAIL."},
     {.path = "events.subjects", .type = CONF_BOOL, FIELD(events.subjects), .def = "true",
      .help = "Store the first 120 bytes of the subject of submitted mail. `postrider msg find ADDRESS` shows them to "
              "the tenant, and to those who may read content."},

@@ -16,12 +16,6 @@
      .help = "Return paths are PREFIX-TOKEN@DOMAIN."},
     {.path = "feedback.verp.via_relay", .type = CONF_BOOL, FIELD(feedback.verp.via_relay), .def = "false",
      .help = "Mail that leaves through a relay host gets return paths too. Many providers refuse them."},
-    {.path = "feedback.verp.with_notify", .type = CONF_BOOL, FIELD(feedback.verp.with_notify), .def = "false",
-     .help = "Mail that asks for DSNs (NOTIFY) gets return paths too, so other hosts' DSNs do not reach its sender. "
-             "With a credential that has the protection bounces it always does."},
-    {.path = "feedback.verp.keep_aligned", .type = CONF_BOOL, FIELD(feedback.verp.keep_aligned), .def = "true",
-     .help = "Mail keeps its envelope sender if DMARC depends on it, because neither a DKIM signature nor the return "
-             "path is aligned with its From domain."},
     {.path = "feedback.complaint_addresses", .type = CONF_STRING, .flags = CONF_F_LIST,
      FIELDS(feedback.complaint_addresses, feedback.n_complaint_addresses), .max = 254, .def_help = "none",
      .help = "The addresses that you have given to the feedback loops of mailbox providers. Anybody may send to them."},

@@ -103,9 +103,6 @@
     {.path = "cluster.zone", .type = CONF_STRING, .flags = CONF_F_UNSET, FIELD(cluster.zone), .max = 63,
      .help = "The availability zone, room or rack of this machine. With three zones or more, none has a majority of a shard's replicas. "
              "An empty variable leaves it unset."},
-    {.path = "cluster.limit_failover", .type = CONF_BOOL, FIELD(cluster.limit_failover), .def = "true",
-     .help = "Among six or more schedulers, others take over the limits of a shard without a leader. A scheduler "
-             "then delivers only while it reaches half of them. Once in force, it cannot be switched off."},
     {.path = "cluster.heal_after", .type = CONF_DURATION, FIELD(cluster.heal_after_ms), .def = "15m", MS, .max = 30 * DAY,
      .help = "The replicas of a scheduler unreachable for this long are rebuilt on the others, unless more than a third of the "
              "schedulers are unreachable. 0: never."},

@@ -242,17 +242,6 @@
                 "Fields that are copied into the metadata under their names, like X-Listmonk-Campaign. They stay in the message."),
     {.path = "ingress.dialects", .type = CONF_CHOICE, .flags = CONF_F_LIST, FIELDS(ingress.dialects.names, ingress.dialects.n), .def = "",
      .choices = "mailgun|sendgrid", .help = "Hosted services whose sending APIs ingress.http also speaks, under /v3/."},
-    {.path = "ingress.detect_list_mail", .type = CONF_BOOL, FIELD(ingress.detect_list_mail), .def = "true",
-     .help = "Submitted mail that names no class becomes bulk if it has a list field or Postrider's unsubscribe link, "
-             "or is streamed; otherwise unsubscribes and complaints do not stop it. Bulk mail causes delay warnings "
-             "only if NOTIFY asks for them."},
-    {.path = "ingress.strict_placeholders", .type = CONF_BOOL, FIELD(ingress.strict_placeholders), .def = "true",
-     .help = "Refuse submitted mail whose unsubscribe placeholder cannot be replaced. With the dialect mailgun, "
-             "also replace its placeholders in mail by SMTP."},
-    {.path = "ingress.hosted_fields", .type = CONF_ENUM, FIELD(ingress.all_hosted_fields),
-     .def = "all", .choices = "dialects|all",
-     .help = "Whose control fields, such as X-SMTPAPI, are translated and removed from submitted mail, or refused. "
-             "dialects: those of ingress.dialects; all: also the others, unless any mail can go to a smarthost."},
 
     {.path = "ingress.trusted_networks", .type = CONF_CIDR, .flags = CONF_F_LIST,
      FIELDS(ingress.trusted_networks, ingress.n_trusted_networks), .def = "",
@@ -470,9 +459,6 @@
      .help = "Text of the refusal."},
     {.path = "ingress.rates[].warn_only", .type = CONF_BOOL, RATE(warn_only), .def = "false",
      .help = "Refuse nothing; only log and count what would be refused."},
-    {.path = "ingress.rates_by_credential", .type = CONF_BOOL, FIELD(ingress.rates_by_credential), .def = "true",
-     .help = "SMTP mail with a stored credential counts for the credential's tenant in ingress.rates, as HTTP mail "
-             "does. Otherwise it counts for the listener's."},
     {.path = "ingress.transactional_reserve", .type = CONF_PERCENT, FIELD(ingress.transactional_reserve),
      .def = "10%", .max = 90,
      .help = "Share of each limit of a plan, and of ingress.rates for logins and tokens, that only transactional mail "
@@ -495,23 +481,6 @@
     {.path = "ingress.http.tokens", .type = CONF_PATH, FIELD(ingress.http.tokens),
      .help = "File of tokens for applications that may send, made by `postrider token new`. A changed file is reloaded. Tenants' "
              "credentials need no file."},
-    {.path = "ingress.http.strict_substitutions", .type = CONF_BOOL, FIELD(ingress.http.strict_substitutions),
-     .def = "true",
-     .help = "Refuse a request with allow_missing that has Handlebars, such as {{#if x}}, but does not say "
-             "\"syntax\": \"handlebars\". false: such tags are removed, and the reader gets both branches."},
-    {.path = "ingress.http.tags_in_header", .type = CONF_BOOL, FIELD(ingress.http.tags_in_header), .def = "false",
-     .help = "The tags of a request without metadata are also sent to the recipient, in the field X-Postrider-Tags, as 0.2.0 did. "
-             "false: tags appear only in events."},
-    {.path = "ingress.http.whole_batches", .type = CONF_BOOL, FIELD(ingress.http.whole_batches), .def = "true",
-     .help = "A tenant's request for several messages is refused unless all of them fit into the queue. false: those "
-             "that fit are sent, although the answer is an error."},
-    {.path = "ingress.http.remember_mailings", .type = CONF_BOOL, FIELD(ingress.http.remember_mailings), .def = "true",
-     .help = "The Idempotency-Key of a stream, or of a request for several messages, lasts 26 hours. false: ten "
-             "minutes, like that of a single message."},
-    {.path = "ingress.http.deduplicate_batches", .type = CONF_BOOL, FIELD(ingress.http.deduplicate_batches),
-     .def = "false",
-     .help = "A Mailgun or SendGrid batch that equals one accepted in the last ten minutes is answered with success, "
-             "and not sent. false: only an Idempotency-Key, or an error the first time, makes it a repeat."},
     {.path = "ingress.http.max_connections", .type = CONF_UINT, FIELD(ingress.http.max_connections), .def = "256",
      .min = 1, .max = 4096, .reload = PR_CONF_RESTART, .help = "Each open connection uses a thread; further ones wait."},
     {.path = "ingress.http.max_connections_per_client", .type = CONF_UINT, FIELD(ingress.http.max_connections_per_client), .def = "0",

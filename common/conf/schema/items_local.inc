@@ -44,8 +44,6 @@
      .max = 9 * MINUTE,
      .help = "Time limit per recipient, after which the command is killed, and the mail waits (Postfix: "
              "command_time_limit)."},
-    {.path = "local.destination_per_user", .type = CONF_BOOL, FIELD(local.destination_per_user), .def = "true",
-     .help = "Each Unix user is a destination, such as local:alice, so a slow command delays only that user's mail."},
     {.path = "local.concurrency", .type = CONF_UINT, FIELD(local.concurrency), .def = "2", .min = 1, .max = 64,
      .help = "Limit on concurrent deliveries per recipient (Postfix: local_destination_concurrency_limit)."},
     {.path = "local.socket", .type = CONF_PATH, FIELD(local.socket), .def = "/run/postrider-local/socket",

@@ -31,8 +31,6 @@
      .help = "Intervals between delivery attempts; the last one repeats."},
     {.path = "queue.retry_transactional", .type = CONF_DURATION, FIELD(queue.retry_transactional_ms), .def = "1m", MS,
      .max = DAY, .help = "Transactional mail gets an extra retry after this time, if queue.retry is slower; 0: none."},
-    {.path = "queue.probe_unreachable", .type = CONF_BOOL, FIELD(queue.probe_unreachable), .def = "true",
-     .help = "Mail that reached no server leaves as soon as a probe does, instead of waiting for its next retry."},
     {.path = "queue.retry_jitter", .type = CONF_PERCENT, FIELD(queue.retry_jitter_percent), .def = "25%", .max = 90,
      .help = "Each interval is lengthened at random by up to this share, to spread out retries."},
     {.path = "queue.hold_time", .type = CONF_DURATION, FIELD(queue.hold_time_ms), .def = "15m", MS, .min = SECOND,

@@ -38,12 +38,6 @@
      .help = "A reply, as logged, that the rule must match."},
     {.path = "replies[].seen", .type = CONF_STRING, REPLY(seen), .max = 200,
      .help = "When and where such replies were seen or documented; for people."},
-    {.path = "adaptive_replies", .type = CONF_BOOL, FIELD(adaptive_replies), .def = "true",
-     .help = "The built-in rules about volume are adaptive. Otherwise one such reply starts a back-off."},
-    {.path = "count_refusals", .type = CONF_BOOL, FIELD(count_refusals), .def = "true",
-     .help = "If a destination rejects message after message with the same 5yz reply, and the recipient is not the reason, the mail "
-             "stays queued. Mail that a smarthost or a large provider rejects like that is retried before it bounces. "
-             "Mail that only came too fast for a working host is retried early, and learned limits are probed more cautiously."},
     {.path = "reply_file", .type = CONF_PATH, FIELD(reply_file), .def_help = "the built-in rules",
      .help = "File with other rules, written like replies. `postrider reply shipped` prints the built-in ones."},
     {.path = "provider_file", .type = CONF_STRING, FIELD(provider_file), .max = 4000, .def = "shipped",

@@ -40,8 +40,6 @@
     {.path = "reputation.guard.exempt_transactional", .type = CONF_BOOL, FIELD(reputation.guard.exempt_transactional),
      .def = "true",
      .help = "Transactional mail is not judged, slowed or suspended."},
-    {.path = "reputation.guard.by_class", .type = CONF_BOOL, FIELD(reputation.guard.by_class), .def = "true",
-     .help = "Without exempt_transactional, transactional mail is stopped only if it reaches a threshold itself."},
     {.path = "reputation.guard.exempt_tenants", .type = CONF_STRING, .flags = CONF_F_LIST,
      FIELDS(reputation.guard.exempt_tenants, reputation.guard.n_exempt_tenants),
      .help = "The guard ignores these tenants and their campaigns."},

@@ -41,7 +41,7 @@
     {.path = "sources[].warmup.calendar", .type = CONF_ENUM, SOURCE(warmup.calendar), .def = "standard", .choices = "standard|careful",
      .help = "standard: 50 messages on the first day, then 50 % more each day, for 20 days. careful: 25 % more each day, for 32 days. It "
              "applies to each of `providers`, and to all other destinations together. After a day on which a host blocked or "
-             "throttled the source, the next day has the same number. With delivery.warmup_by_volume, so it has after a day with little mail."},
+             "throttled the source, or had little mail, the next day has the same number."},
     {.path = "sources[].warmup.days", .type = CONF_UINT, .flags = CONF_F_LIST, LIST_IN(pr_conf_source, warmup.days, warmup.n_days), .min = 1,
      .max = 1000000000, .def_help = "those of calendar", .help = "A calendar of your own: messages on the first day, the second day, and so on. After the last one there is no limit."},
     {.path = "sources[].warmup.own", .type = CONF_STRING, .flags = CONF_F_LIST, LIST_IN(pr_conf_source, warmup.own, warmup.n_own), .max = 4000,
@@ -170,9 +170,6 @@
      .max = 64, .def_help = "none",
      .help = "By envelope sender, instead of the default route (Postfix: sender_dependent_relayhost_maps). Keys: the address, @domain, "
              "domain, .domain above it, \"<>\"."},
-    {.path = "routing.follow_changes", .type = CONF_BOOL, FIELD(routing.follow_changes), .def = "true",
-     .help = "After a change of routes or pools: mail waits while its scheduler and deliverer disagree about its next hop, a new member of a "
-             "pool gets its share of the queued mail, and `msg requeue` chooses the transport again."},
     {.path = "routing.socket_directory", .type = CONF_PATH, FIELD(routing.socket_directory), .def = "/var/spool/postfix",
      .help = "Directory for relative paths in these tables, as in lmtp:unix:private/dovecot-lmtp (Postfix: queue_directory)."},
 

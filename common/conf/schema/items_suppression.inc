@@ -5,15 +5,9 @@
                            "tenant has its own list."),
     {.path = "suppression.enabled", .type = CONF_BOOL, FIELD(suppression.enabled), .def = "true",
      .help = "Keep the list and obey it. This turns the event log on."},
-    {.path = "suppression.null_sender", .type = CONF_BOOL, FIELD(suppression.null_sender), .def = "true",
-     .help = "The list also applies to mail with a null sender, if it comes from a tenant's login or by HTTP. "
-             "For a credential with protections it always does."},
     {.path = "suppression.at_injection", .type = CONF_ENUM, FIELD(suppression.at_injection), .def = "drop", .choices = "refuse|drop",
      .help = "For new mail to a listed address. refuse: 550 at RCPT, an error by HTTP. "
              "drop: accept it, and log an event instead of sending it."},
-    {.path = "suppression.import_needs_cause", .type = CONF_BOOL, FIELD(suppression.import_needs_cause), .def = "true",
-     .help = "`postrider suppress import` skips a row if neither the file nor --cause gives its cause. "
-             "false: it becomes a manual entry, which stops all mail forever."},
     SECTION("suppression.bounce", "Addresses that have hard-bounced, in the SMTP session or asynchronously. Blocks and expiry never "
              "suppress an address."),
     {.path = "suppression.bounce.stops", SUPPRESS_STOPS(bounce), .def = "all", .help = "The classes of mail that such an entry stops."},

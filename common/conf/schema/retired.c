@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 
+/* Sorted. */
 const char *const pr_conf_retired[] = {
     "adaptive_replies",
     "backup.fencing",

@@ -2,9 +2,11 @@
  *
  * It checks what patterns can express; `postrider config check` finds more errors. Every value may be a ${...}
  * substitution. */
+#include <string.h>
+
 #include "common/base/json.h"
 #include "common/conf/load.h"
-#include "common/conf/schema/schema.h"
+#include "common/conf/schema/retired.h"
 
 /* In durations, sizes and rates 0 means "none", if the range allows it. */
 static bool takes_zero(const struct conf_item *item)
@@ -127,12 +129,33 @@ static void item_schema(const struct conf_item *item, struct pr_buf *out)
     pr_json_spaced(out, J_CLOSE_OBJECT);
 }
 
+/* A file that has them still loads, so it must pass here too. */
+static void retired_members(const struct conf_item *parent, struct pr_buf *out)
+{
+    struct pr_buf path = {0};
+    size_t skip = parent == NULL ? 0 : strlen(parent->path) + 1;
+    for (size_t i = 0; i < pr_conf_n_retired; i++) {
+        const char *name = pr_conf_retired[i];
+        if (parent != NULL && (strncmp(name, parent->path, skip - 1) != 0 || name[skip - 1] != '.'))
+            continue;
+        struct pr_slice member = pr_slice(name, skip + strcspn(name + skip, "."));
+        if (pr_slice_eq(member, pr_buf_slice(&path))) /* the list is sorted */
+            continue;
+        pr_buf_clear(&path);
+        pr_buf_add(&path, member);
+        if (pr_conf_is_retired(pr_buf_cstr(&path)))
+            pr_json_spaced(out, J_BREAK, J_OBJECT(pr_buf_cstr(&path) + skip, J_BOOL("deprecated", true)));
+    }
+    pr_buf_fini(&path);
+}
+
 static void group_body(const struct conf_item *parent, struct pr_buf *out)
 {
     pr_json_spaced(out, J_BOOL("additionalProperties", false), J_OPEN_OBJECT("properties"));
     for (size_t i = 0; i < pr_conf_schema.n; i++)
         if (pr_conf_item_is_child(&pr_conf_schema.items[i], parent))
             item_schema(&pr_conf_schema.items[i], out);
+    retired_members(parent, out);
     pr_json_spaced(out, J_CLOSE_OBJECT, J_OPEN_ARRAY("required"));
     for (size_t i = 0; i < pr_conf_schema.n; i++) {
         const struct conf_item *item = &pr_conf_schema.items[i];

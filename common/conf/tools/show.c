@@ -146,11 +146,20 @@ static void show_list(const struct show *s, const struct conf_item *item, const 
 static void show_group(const struct show *s, const struct conf_item *parent, const void *base, const void *element,
                        unsigned depth, struct pr_buf *out);
 
+/* Set by the configuration, and not by the built-in providers. */
+static bool is_own(const struct show *s, const struct conf_item *item, const void *element)
+{
+    const struct conf_origin *o = pr_conf_origin_find(s->origins, item, element);
+    return o != NULL && !pr_slice_eq_str(pr_slice_str(o->mark.file), CONF_SHIPPED);
+}
+
 static void show_entries(const struct show *s, const struct conf_item *item, const void *base, unsigned depth,
                          struct pr_buf *out)
 {
     const char *array = *(char *const *)field_of(base, item->offset);
     size_t n = *(const size_t *)field_of(base, item->offset_n);
+    while (s->non_default && n > 0 && !is_own(s, item, array + (n - 1) * item->size)) /* built-in ones come last */
+        n--;
     if (n == 0 || s->json)
         pr_buf_char(out, '[');
     for (size_t i = 0; i < n; i++) {
@@ -233,8 +242,7 @@ static void show_value(const struct show *s, const struct conf_item *item, const
         return;
     }
     if (s->non_default && !(item->flags & CONF_F_KEY) &&
-        (pr_conf_origin_find(s->origins, item, element) == NULL ||
-         (item->type != CONF_ENTRIES && !reserve && is_default(item, base))))
+        (!is_own(s, item, element) || (item->type != CONF_ENTRIES && !reserve && is_default(item, base))))
         return;
     if (item->type == CONF_ENTRIES)
         show_entries(s, item, base, depth, out);

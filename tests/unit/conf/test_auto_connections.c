@@ -11,32 +11,32 @@
 #include "common/conf/load.h"
 #include "load_fixture.h"
 
-#define AUTO "connections: auto\n"
+#define FIXED "connections: fixed\n"
 
 static const struct {
     const char *text, *destination;
     unsigned sources, all, each;
 } rows[] = {
-    {"", "google", 8, 20, 0},
-    {"written_for: 0.4.0", "outlook", 8, 20, 0},
-    {AUTO, "google", 0, 50, 50},
-    {AUTO, "google", 12, 600, 50},
-    {AUTO, "google", 201, 10000, 50},
-    {AUTO, "yahoo", 8, 400, 50},
-    {AUTO, "outlook", 12, 500, 50},
-    {"", "orange", 0, 3, 3},
-    {AUTO, "orange", 8, 24, 3},
-    {AUTO, "mx:mail.a.example", 8, 160, 20},
-    {AUTO, "a.example transport:slow", 8, 160, 20},
-    {AUTO, "[192.0.2.1]", 8, 20, 0},
-    {AUTO, "maildir:/var/mail.d/%u", 8, 20, 0},
-    {AUTO, "local", 8, 20, 0},
-    {AUTO "routes: [{domain: a.example, via: relay.example}]", "relay.example", 8, 20, 0},
-    {AUTO "limits: [{destination: '*', connections: 20}]", "yahoo", 8, 20, 0},
-    {AUTO "limits: [{destination: '*', connections_per_source: 70}]", "yahoo", 8, 560, 70},
-    {AUTO "limits: [{destination: '*', connections_per_source: 7}]", "google", 0, 7, 7},
-    {"limits: [{destination: '*', connections: auto}]", "orange", 8, 24, 3},
-    {"limits: [{destination: '*', connections: 5}, {destination: google, connections: auto}]", "google", 2, 100, 50},
+    {FIXED, "google", 8, 20, 0},
+    {FIXED, "outlook", 8, 20, 0},
+    {"", "google", 0, 50, 50},
+    {"", "google", 12, 600, 50},
+    {"", "google", 201, 10000, 50},
+    {"", "yahoo", 8, 400, 50},
+    {"", "outlook", 12, 500, 50},
+    {FIXED, "orange", 0, 3, 3},
+    {"", "orange", 8, 24, 3},
+    {"", "mx:mail.a.example", 8, 160, 20},
+    {"", "a.example transport:slow", 8, 160, 20},
+    {"", "[192.0.2.1]", 8, 20, 0},
+    {"", "maildir:/var/mail.d/%u", 8, 20, 0},
+    {"", "local", 8, 20, 0},
+    {"routes: [{domain: a.example, via: relay.example}]", "relay.example", 8, 20, 0},
+    {"limits: [{destination: '*', connections: 20}]", "yahoo", 8, 20, 0},
+    {"limits: [{destination: '*', connections_per_source: 70}]", "yahoo", 8, 560, 70},
+    {"limits: [{destination: '*', connections_per_source: 7}]", "google", 0, 7, 7},
+    {FIXED "limits: [{destination: '*', connections: auto}]", "orange", 8, 24, 3},
+    {FIXED "limits: [{destination: '*', connections: 5}, {destination: google, connections: auto}]", "google", 2, 100, 50},
 };
 
 static void test_ceilings(void **state)
@@ -44,7 +44,7 @@ static void test_ceilings(void **state)
     (void)state;
     for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
         struct pr_buf text = {0};
-        pr_buf_printf(&text, "provider_file: shipped\n%s\nsources: [", rows[i].text);
+        pr_buf_printf(&text, "%s\nsources: [", rows[i].text);
         for (unsigned s = 1; s <= rows[i].sources; s++)
             pr_buf_printf(&text, "{name: s%u, ipv4: 192.0.2.%u},", s, s);
         pr_buf_str(&text, "]\n");

@@ -34,8 +34,8 @@ static const struct {
     {"limits: [{destination: \"*\", connections: 20}, {destination: a.example, connections_per_tenant: 30}]\n", {"connections limits all together to 20"}},
     {POOL "limits: [{destination: \"*\", connections_per_source: 10}, {destination: a.example, connections: 5}]\n", {NULL}},
     {POOL "limits: [{destination: \"*\", rate: 1/s, rate_per_source: 100/min, rate_per_tenant: 50/min}]\n", {"no effect: rate limits all together to 1/s"}},
-    {"tenants: [{name: acme, connections: 30}]\n", {"no destination gets more than 20 connections"}},
-    {"tenants: [{name: acme, connections: 30}]\nlimits: [{destination: a.example, connections: 40}]\n", {NULL}},
+    {"connections: fixed\nprovider_file: none\ntenants: [{name: acme, connections: 30}]\n", {"no destination gets more than 20 connections"}},
+    {"connections: fixed\nprovider_file: none\ntenants: [{name: acme, connections: 30}]\nlimits: [{destination: a.example, connections: 40}]\n", {NULL}},
     /* next hops */
     {"routes: [{domain: \"*\", via: \"[a.example]:587\", fallback: [\"[A.example]:587\", mx]}]\n", {"[a.example]:587 is the next hop of via"}},
     {"routes: [{domain: \"*\", via: mx, fallback: [mx]}]\n", {"mx is the next hop of via"}},

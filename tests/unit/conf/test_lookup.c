@@ -76,7 +76,7 @@ static void test_built_in(void **state)
     struct pr_config *c = load("hostname: mail.example.com\n");
     assert_int_equal(pr_config_route(c, PR_SLICE_LIT("x.example"))->kind, PR_ROUTE_MX);
     const struct pr_conf_limit *l = pr_config_limit(c, PR_SLICE_LIT("x.example"));
-    assert_int_equal(l->connections, 20);
+    assert_int_equal(l->connections, PR_CONF_AUTO);
     assert_int_equal(l->messages_per_connection, 100);
     assert_int_equal(l->recipients_per_message, 100);
     assert_int_equal(l->rate.count, 0);

@@ -32,7 +32,7 @@ static void test_any_number_of_shards_fits(void **state)
 static void test_ample_memory_changes_nothing(void **state)
 {
     (void)state;
-    struct pr_config *c = with_budget("hostname: a.example", 8192, 500000);
+    struct pr_config *c = with_budget("hostname: a.example\nconnections: fixed", 8192, 500000);
     struct pr_shard_shares s = pr_shares_of_shard(c, 4);
     assert_int_equal(s.snapshot_bytes, c->queue.snapshot_bytes);
     assert_int_equal(s.trailing_bytes, c->queue.trailing_bytes);

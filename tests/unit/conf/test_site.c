@@ -81,7 +81,7 @@ static void test_limits_merge_from_general_to_special(void **state)
 
 static void test_providers_alone_group_only_their_own(void **state)
 {
-    struct pr_config *c = load("providers: [{name: big, domains: [\"mx:.mx.big.example\"]}]\n");
+    struct pr_config *c = load("provider_file: none\nconnections: fixed\nproviders: [{name: big, domains: [\"mx:.mx.big.example\"]}]\n");
     (void)state;
     check(c, "a.example", "a1.mx.big.example", "big", 20);
     check(c, "a.example", "mx.host.example", "a.example", 20);
@@ -101,7 +101,7 @@ static void test_name_of_provider_in_capitals(void **state)
 
 static void test_without_such_settings_domains_are_destinations(void **state)
 {
-    struct pr_config *c = load("limits: [{destination: \"*\", connections: 5}]\nproviders: [{name: big, domains: [big.example]}]\n");
+    struct pr_config *c = load("provider_file: none\nlimits: [{destination: \"*\", connections: 5}]\nproviders: [{name: big, domains: [big.example]}]\n");
     (void)state;
     check(c, "a.example", "mx.host.example", "a.example", 5);
     check(c, "big.example", "mx.big.example", "big.example", 5);

@@ -190,11 +190,11 @@ static void test_hosts_with_such_names_stay_hosts(void **state)
     pr_config_unref(c);
 }
 
-static bool finds_login(const char *settings, const char *via, const char *key)
+static bool finds_login(const char *via, const char *key)
 {
     struct pr_buf text = {0}, keys = {0};
     bool found = false;
-    pr_buf_printf(&text, "%sdelivery: {credentials_table: t}\ntables: [{name: t, entries: [\"a b:c\"]}]\n", settings);
+    pr_buf_str(&text, "delivery: {credentials_table: t}\ntables: [{name: t, entries: [\"a b:c\"]}]\n");
     pr_buf_printf(&text, "routes: [{domain: a.example, via: \"%s\"}]\n", via);
     struct pr_config *c = load(pr_buf_cstr(&text));
     pr_route_login_keys(c, &c->routes[0], PR_SLICE_LIT(""), &keys);
@@ -206,21 +206,18 @@ static bool finds_login(const char *settings, const char *via, const char *key)
     return found;
 }
 
-static void test_new_spellings_of_a_login_are_opt_in(void **state)
+static void test_a_login_is_found_in_any_spelling(void **state)
 {
     static const struct {
         const char *via, *key;
-        bool released;
     } rows[] = {
-        {"[h.example]:25", "[h.example]", true},   {"[h.example]:587", "[h.example]:submission", true},
-        {"[h.example]", "[h.example]:25", false},  {"[h.example]:465", "[h.example]:ssmtp", false},
-        {"[192.0.2.1]:587", "192.0.2.1:587", false},
+        {"[h.example]:25", "[h.example]"},   {"[h.example]:587", "[h.example]:submission"},
+        {"[h.example]", "[h.example]:25"},  {"[h.example]:465", "[h.example]:ssmtp"},
+        {"[192.0.2.1]:587", "192.0.2.1:587"},
     };
     (void)state;
-    for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
-        assert_int_equal(finds_login("", rows[i].via, rows[i].key), rows[i].released);
-        assert_true(finds_login("written_for: 0.4.0\n", rows[i].via, rows[i].key));
-    }
+    for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++)
+        assert_true(finds_login(rows[i].via, rows[i].key));
 }
 
 int main(void)
@@ -231,7 +228,7 @@ int main(void)
         cmocka_unit_test(test_what_the_check_says),
         cmocka_unit_test(test_hidden_by_earlier_ones),
         cmocka_unit_test(test_hosts_with_such_names_stay_hosts),
-        cmocka_unit_test(test_new_spellings_of_a_login_are_opt_in),
+        cmocka_unit_test(test_a_login_is_found_in_any_spelling),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
