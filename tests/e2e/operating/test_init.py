@@ -109,7 +109,7 @@ def test_return_paths_and_signatures_fit_the_route(box):
     Cli(box).ok("dkim", "new", other, "--domain=src.example", "--selector=ed", "--type=ed25519", config=False)
     keys += [{"domain": "src.example", "selector": "ed", "key_file": other}, {**keys[0], "domain": "src.example"}]
     routes = [{"domain": "relayed.example", "via": f"[{box.sink.host}]:{box.sink.port}"}]
-    box.start(config={"routes": routes, **{name: written[name] for name in ("written_for", "dkim", "feedback")}})
+    box.start(config={"routes": routes, **{name: written[name] for name in ("dkim", "feedback")}})
 
     def seen(rcpt):
         got = box.sink.one(rcpt)
@@ -121,7 +121,7 @@ def test_return_paths_and_signatures_fit_the_route(box):
     assert seen("a@relayed.example") == ("src.example", [("rsa", "src.example")])
     box.submit("b@relayed.example", mail(sender="s@keyless.example"))
     assert seen("b@relayed.example") == ("src.example", [("rsa", "example.com")])
-    reload(box, {"written_for": "0.4.0"})
+    reload(box, {"dkim": {"via_relay": "all"}, "feedback": {"verp": {"via_relay": True}}})
     box.submit("c@relayed.example")
     assert seen("c@relayed.example") == direct
 

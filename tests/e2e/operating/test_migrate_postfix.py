@@ -13,7 +13,7 @@ from pathlib import Path
 
 import pytest
 import yaml
-from harness.box import VERSION, program
+from harness.box import program
 from harness.config_files import folder, write  # noqa: F401
 from harness.dns import Dns
 from harness.smtp import Smtp, mail
@@ -408,22 +408,6 @@ def test_a_text_that_differs_from_its_index(etc):
     assert Converted(etc, main).results["virtual_alias_maps"] == "not_possible"
 
 
-def test_aliases_as_0_3_0_converted_them_get_a_warning(etc):
-    write(etc, "aliases", "sales: root\n")
-    master = MASTER + "local unix - n n - - local\n"
-    c = Converted(
-        etc,
-        "mydestination = $myhostname\nmyorigin = ours.example\nalias_maps = hash:$config_directory/aliases\n",
-        master,
-    )
-    file = c.out / "postrider.yaml"
-    assert "local.aliases" not in postrider("config", "check", file).stdout
-    c.config["rewrite"]["aliases"] = c.config["local"].pop("aliases")
-    file.write_text(yaml.safe_dump({**c.config, "written_for": "0.3.0"}))
-    done = postrider("config", "check", file)
-    assert done.returncode == 0 and "move the tables to local.aliases" in done.stdout + done.stderr
-
-
 def test_replies_of_blocklists_and_strict_smtputf8(box, etc):
     box.dns.zone("20.0.0.127.list.example A 127.0.0.2")
     write(etc, "replies", "list.example 550 5.7.1 $rbl_class $rbl_what is in $rbl_domain${rbl_reason?; $rbl_reason}\n")
@@ -461,7 +445,7 @@ def test_the_access_value_relay(etc):
         ingress = {"own_domains": ["a.example"], "restrictions": rules, "callouts": {"recipients": "off"}}
         config = {"ingress": ingress, "tables": [{"name": "t", "type": "cidr", "entries": ["127.0.0.9/32 relay"]}],
                   "routes": [{"domain": "*", "via": "discard"}], "delivery": {"dns": {"servers": [dns.address]}}}
-        file = write(etc, "relay.yaml", json.dumps({"written_for": VERSION, **config}))
+        file = write(etc, "relay.yaml", json.dumps(config))
         said = postrider("explain", "-c", file, "--client", "127.0.0.9", "--from", "s@c.example", "--to", to).stdout
         return "taken" in said and "5.7.1" not in said
 

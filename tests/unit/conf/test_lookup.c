@@ -84,7 +84,7 @@ static void test_built_in(void **state)
     pr_config_unref(c);
     c = load("hostname: mail.example.com\nlimits: [{destination: a.example, connections: 1}]\n"
              "routes: [{domain: a.example, via: mx}]\n");
-    assert_int_equal(pr_config_limit(c, PR_SLICE_LIT("x.example"))->connections, 20);
+    assert_int_equal(pr_config_limit(c, PR_SLICE_LIT("x.example"))->connections, PR_CONF_AUTO);
     assert_int_equal(pr_config_route(c, PR_SLICE_LIT("x.example"))->kind, PR_ROUTE_MX);
     pr_config_unref(c);
 }

@@ -103,7 +103,7 @@ static void test_non_default(void **state)
     /* The value was set, but equals the default in another form. */
     shows("hostname: a.example\nqueue: {lifetime: 120h, retry: [300s, 10m, 20m, 40m, 1h, 1h, 2h, 4h]}\n",
           PR_CONF_SHOW_NON_DEFAULT, "hostname: a.example\n");
-    shows("hostname: a.example\nqueue: {lifetime: 4d}\nlimits:\n- {destination: \"*\", connections: auto, rate: 5/s}\n",
+    shows("hostname: a.example\nqueue: {lifetime: 4d}\nlimits:\n- {destination: \"*\", messages_per_connection: 100, rate: 5/s}\n",
           PR_CONF_SHOW_NON_DEFAULT,
           "hostname: a.example\nqueue:\n  lifetime: 4d\nlimits:\n  - destination: \"*\"\n    rate: 5/s\n");
     shows("hostname: a.example\nlog: {level: debug}\n", PR_CONF_SHOW_NON_DEFAULT | PR_CONF_SHOW_JSON,
