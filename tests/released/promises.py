@@ -1,11 +1,11 @@
 #!/usr/bin/python3
 """What programs around Postrider may rely on, as lines of text, read from what a release says of itself.
 
-tests/e2e/packaging/test_released.py holds today's programs against the lines of each folder beside this file.
+tests/e2e/packaging/test_released.py holds today's programs against the lines of the latest release.
 """
 import json
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from typing import Any
 
 Json = dict[str, Any]
@@ -78,5 +78,9 @@ def events(fields: dict[str, list[str]]) -> set[str]:
     return {line for event, names in fields.items() for line in (f"event {event}", *(f"event {event} {n}" for n in names))}
 
 
-def lines(parts: Iterable[set[str]]) -> str:
-    return "".join(line + "\n" for line in sorted(set().union(*parts)))
+def name(line: str) -> str:
+    """What the changelog calls the setting, command, route, metric or event of a line."""
+    kind, *words = line.split()
+    if kind == "command":
+        return words[-1] if words[-1].startswith("-") else " ".join(words)
+    return words[1 if kind in ("route", "metric") else 0].removeprefix(".")

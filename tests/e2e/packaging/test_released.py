@@ -1,105 +1,35 @@
-"""What a release has promised: programs written against what it says of itself go on working, and what it stored opens whole.
-
-tests/released/VERSION has
-  promises.txt   its interfaces (promises.py)
-  data.tar.xz    a data directory, from 0.2.0 on left by a kill -9, from 0.4.0 on with backups; beside it the configuration and the files that it names
-  answers.json   what the release's own commands printed about that data
-  release.json   its commit, the secrets that clients have, and the SHA-256 of each message"""
+"""What a release has promised: what it stored opens whole, and programs written against the latest one go on working.
+harness/released.py describes the files."""
 import collections
 import contextlib
-import glob
 import hashlib
 import json
 import os
 import re
 import shutil
 import smtplib
-import subprocess
-import sys
-import tarfile
 import time
 from pathlib import Path
 
 import dkim
 import pytest
-import yaml
 
-from harness import clock, tls
-from harness.admin import Admin
-from harness.box import ROLES, ROOT, merge
+from harness import clock
+from harness.box import ROOT
 from harness.cli import Cli
 from harness.customers import Customers
-from harness.ports import free_port
 from harness.receivers import Webhook, file_events, once
+from harness.released import DEPEND_ON_NOW, RELEASES, STATS, as_of, differences, interfaces, promises, unpack
 from harness.smtp import mail
 from harness.wait import wait_until
 
-sys.path.insert(0, os.path.join(ROOT, "tests", "released"))
-import promises  # noqa: E402
-
 pytestmark = pytest.mark.advances_clock
-RELEASES = sorted((Path(p).parent for p in glob.glob(f"{ROOT}/tests/released/*/release.json")),
-                  key=lambda p: [int(n) for n in p.name.split(".")])
-STATS = "stats --since 300d --by tenant"
-# Every other field is compared. as_of() has the two things that change in a known way.
-DEPEND_ON_NOW = {
-    STATS: {"from", "to", "step_s", "waiting", "held_back"},  # the period that is asked for; samples of the present
-    "tenant usage --month 2027-01": {"final", "limits", "reserve_percent"},  # the month ends
-    "domain list": {"finding", "problem", "revision", "changed_ms"},  # a DNS check is due, and stores what it finds
-}
-OF_THIS_MONTH = {"reserve_percent"}  # a past month lacks the field
 # The journal has no deferrals and no events.
 AS_IN_THE_BACKUP = {
     "queue list": {"state", "attempts", "due_ms", "enhanced", "diagnostic", "remote"},
     "audit balance": {"bytes", "next"},
     STATS: {"deferred"},
 }
-# Defaults that 0.2.0 changed. They cannot be what both releases had.
-SUPERSEDED = {'setting .ingress.auth.mechanisms default ["PLAIN", "LOGIN", "SCRAM-SHA-256"]',
-              'setting .ingress.listeners[].line_endings default "reject"'}
-
-
-def unpack(box, release, days):
-    """Puts the release's files into the box, and the clock so many days after its last message. Only addresses are changed."""
-    def read(name):
-        return (release / name).read_text().replace("${env:REL}", box.dir)
-
-    box.release, box.answers = json.loads(read("release.json")), json.loads(read("answers.json"))
-    with tarfile.open(release / "data.tar.xz") as f:
-        f.extraction_filter = lambda member, path: member  # our own files, with their modes
-        f.extractall(box.dir)
-    for name in {"users", "tokens", "secret", "recovery.key"} & set(os.listdir(release)):
-        os.chmod(shutil.copy(release / name, box.dir), 0o640)
-    for made, name in zip(tls.make(box.dir), ("cert.pem", "key.pem")):
-        os.rename(made, os.path.join(box.dir, name))
-    config = yaml.safe_load(read("postrider.yaml"))
-    box.people, http = free_port(), free_port()
-    for listener, port in zip([*config["ingress"]["listeners"], config["ingress"]["http"]], (box.listen_port, box.people, http)):
-        listener["address"] = f"127.0.0.1:{port}"
-    for route in config["routes"]:
-        route["via"] = f"[{box.sink.host}]:{box.sink.port}"
-    box.http = Admin(f"127.0.0.1:{http}")
-    box.overrides = merge({"written_for": None, **config}, {"customers": {"webhooks": {"allowed_networks": ["127.0.0.1/32"]}}})
-    clock.set(max(m["arrival_ms"] for m in box.answers["queue list"]) / 1000 + days * clock.DAY)
-
-
-def as_of(now_ms, items):
-    """Suspensions and limits end, and deferred mail becomes due."""
-    return [{**x, "state": "ready"} if x.get("state") == "scheduled" and x["due_ms"] <= now_ms else x
-            for x in items if x.get("until_ms") is None or x["until_ms"] > now_ms]
-
-
-def differences(then, now, free, at):
-    """Later versions may add fields."""
-    if isinstance(then, dict) and isinstance(now, dict):
-        yield from (f"{at}.{key} is gone" for key in then.keys() - now.keys() - (free & OF_THIS_MONTH))
-        for key in then.keys() & now.keys() - free:
-            yield from differences(then[key], now[key], free, f"{at}.{key}")
-    elif isinstance(then, list) and isinstance(now, list) and len(then) == len(now):
-        for i, pair in enumerate(zip(then, now)):
-            yield from differences(*pair, free, f"{at}[{i}]")
-    elif then != now or type(then) is not type(now):
-        yield f"{at} was {then!r}, is {now!r}"
 
 
 def check_answers(box, also_free=None):
@@ -153,12 +83,12 @@ def check_logins(box):
 
 
 def check_suppressions(box):
-    """An erased address is listed by its hash. The files with written_for accept such mail, and drop it."""
+    """An erased address is listed by its hash. Mail to these is accepted, and dropped."""
     listed = [e["address"] if "@" in e["address"] else box.release["erased"] for e in box.answers["suppress list"] if not e["tenant"]]
     with box.smtp() as c:
         c.envelope("ann@shop.example", "other@one.example")
         for address in listed:
-            assert c.cmd(f"RCPT TO:<{address}>") == (250 if "written_for" in box.config else 550)
+            assert c.cmd(f"RCPT TO:<{address}>") == 250
         assert c.data(mail(sender="ann@shop.example")) == 250
     box.queue_empty()
     assert box.sink.all("other@one.example") and not any(box.sink.all(address) for address in listed)
@@ -234,25 +164,17 @@ def test_backup_and_journal_are_restored(box, release):
     check_tenant(box)
 
 
-def commands(cli):
-    """Each command of the overview, with its own help."""
-    overview = cli.ok("--help")
-    for line in re.findall(r"^  ([a-z].*?)(?:  |$)", overview, re.M):
-        yield re.sub(r" (?:\[|-|[A-Z]).*", "", line)
-
-
 def test_interfaces_stay(box):
-    unpack(box, RELEASES[-1], 1)
-    box.start()
-    box.submit()
-    wait_until(lambda: b"\npostrider_provider_deferral_ratio{" in box.api.request("GET", "/metrics")[1], 180, "recent traffic", poll=2)
-    cli = Cli(box)
-    events = subprocess.run([sys.executable, os.path.join(ROOT, "docs", "tools", "log_events.py"), "--json"], capture_output=True, text=True, check=True)
-    parts = [promises.settings(json.loads(cli.ok("config", "schema", config=False))), promises.events(json.loads(events.stdout))]
-    parts += [promises.routes(api.get("/api/v1/openapi.json")) for api in (box.api, box.http)]
-    parts += [promises.routes(box.api.get("/api/v2/openapi.json"))]
-    parts += [promises.metrics(role, box.admin(role).request("GET", "/metrics")[1].decode()) for role in ROLES]
-    parts += [promises.options(c, cli.ok(*c.split(), "--help", config=False)) for c in sorted(set(commands(cli)))]
-    kept = SUPERSEDED.union(*parts)
-    gone = [f"{r.name}: {line}" for r in RELEASES for line in (r / "promises.txt").read_text().splitlines() if line not in kept]
-    assert not gone, "\n".join(gone)
+    """Only what gone.txt lists may go, and the changelog names each of those."""
+    def lines(name):
+        return [line for line in (RELEASES[-1] / name).read_text().splitlines() if not line.startswith("#")]
+
+    def covers(entry, line):
+        return re.match(re.escape(entry) + r"($|[ .\[])", line)
+
+    missing, gone = set(lines("promises.txt")) - interfaces(box), lines("gone.txt")
+    unlisted = sorted(line for line in missing if not any(covers(entry, line) for entry in gone))
+    assert not unlisted, "\n".join(unlisted)
+    assert [entry for entry in gone if not any(covers(entry, line) for line in missing)] == []
+    changes = Path(ROOT, "CHANGELOG.md").read_text().partition(f"\n## {RELEASES[-1].name}")[0]
+    assert [entry for entry in gone if promises.name(entry) not in changes] == []
