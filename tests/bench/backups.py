@@ -83,7 +83,7 @@ def main():
     config = {"log": {"level": "warn"}, "queue": {"shards": SHARDS}}
     with contextlib.closing(Box("backups", config, sink=False)) as box, contextlib.closing(Seaweed(box.dir)) as weed:
         weed.wait_ready()
-        box.start(["scheduler", "ingress"], {"backup": {**weed.settings(box.dir), "fencing": True}})
+        box.start(["scheduler", "ingress"], {"backup": weed.settings(box.dir)})
         Cli(box).ok("dest", "suspend", "*")
         Cli(box).ok("backup", "now")
         fill(box, options)

@@ -2,7 +2,7 @@
 """Compares how builds get mail through hiccups, outages, stray refusals and real limits. Names each history in which
 the last build is more than 10 % worse than the best of the others. Measuring needs root; HISTORIES.md has the method.
 
-  histories.py old/0.4.0/bin old/0.5.0/bin --runs 3 --json releases.json
+  histories.py old/0.5.0/bin old/0.6.0/bin --runs 3 --json releases.json
   histories.py releases.json build/release/bin
   histories.py releases.json build/release/bin --only 'idle-outage-*' --logs /tmp/logs
 

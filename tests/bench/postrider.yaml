@@ -1,5 +1,4 @@
 # Postrider as tests/bench measures it: durable before every 250, loopback only, logs as in use.
-# benchlib/extras.py adds `written_for`, with the version of the measured program.
 hostname: relay.bench.example
 one_process: true
 data_dir: ${env:PEERBENCH}/mnt/postrider

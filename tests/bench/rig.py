@@ -18,10 +18,11 @@ def read(path):
         return f.read()
 
 
-def written_for(postrider):
-    """The newest value that this build knows, which is its version. None: it is older than the setting."""
-    version = subprocess.check_output([postrider, "version"], text=True).split()[1]
-    return None if version.startswith(("0.1.", "0.2.", "0.3.")) else version
+def own_defaults(postrider):
+    """The settings with which these programs behave as a new installation of their release, for a fair comparison."""
+    if "| `written_for` |" not in subprocess.check_output([postrider, "config", "reference"], text=True):
+        return {}
+    return {"written_for": subprocess.check_output([postrider, "version"], text=True).split()[1]}
 
 
 def used_ms(processes, numbered=False):

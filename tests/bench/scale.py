@@ -14,7 +14,7 @@ import sys
 import tempfile
 import time
 
-from rig import ROOT, Cgroup, Traffic, read, written_for
+from rig import ROOT, Cgroup, Traffic, own_defaults, read
 
 sys.path.insert(0, os.path.join(ROOT, "tests", "e2e"))
 
@@ -36,7 +36,7 @@ class Run:
                   "limits": [{"destination": "*", "connections": self.options.connections}],
                   "routes": [{"domain": "*", "via": f"[127.0.0.1]:{self.traffic.port}"}]}
         if programs:
-            config["written_for"] = written_for(os.path.join(programs, "postrider"))
+            config.update(own_defaults(os.path.join(programs, "postrider")))
         c = Cluster("scale", config, size=size) if size > 1 else Box("scale", config)
         for p in c.processes.values():
             p.argv[0] = os.path.join(programs or os.path.dirname(p.argv[0]), os.path.basename(p.argv[0]))

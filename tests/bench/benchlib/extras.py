@@ -11,7 +11,7 @@ import time
 import dkim
 import yaml
 from aiosmtpd.controller import Controller
-from rig import written_for
+from rig import own_defaults
 
 from . import BENCH, HERE, MNT, RUN, SINK_PEM, SINK_PORT, SLOW_SINK
 from .domains import MANY
@@ -58,7 +58,7 @@ def prepare(postrider):
 
 def start_from_init(config):
     """Replaces all settings by those of `postrider init`, but for the places, the name server and the common DKIM key."""
-    kept = {key: config[key] for key in ("written_for", "data_dir", "runtime_dir", "cluster", "delivery") if key in config}
+    kept = {key: config[key] for key in ("data_dir", "runtime_dir", "cluster", "delivery") if key in config}
     keys = config["dkim"]["keys"]
     config.clear()
     with open(INIT_FILE, encoding="utf-8") as f:
@@ -101,10 +101,9 @@ def postrider_config(path, needs, program):
     """The configuration with what the work needs; the path of the file to use."""
     with open(path, encoding="utf-8") as f:
         config = yaml.safe_load(f)
-    if release := written_for(program):
-        config.setdefault("written_for", release)
     for need in needs:
         configure(config, need)
+    config.update(own_defaults(program))
     out = f"{RUN}/{os.path.basename(path).removesuffix('.yaml')}-{'-'.join(needs)}.yaml"
     with open(out, "w", encoding="utf-8") as f:
         yaml.safe_dump(config, f, sort_keys=False)

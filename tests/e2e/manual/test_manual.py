@@ -13,7 +13,7 @@ import subprocess
 import pytest
 import yaml
 
-from harness.box import ROOT, VERSION, die_with_parent, program, sanitizer_env
+from harness.box import ROOT, die_with_parent, program, sanitizer_env
 from harness.cli import Cli
 from harness.manual import PAGES, block, blocks_of, typed
 from harness.ports import free_port
@@ -63,9 +63,8 @@ def merged(a, b):
 
 def check(path, text):
     """Errors; what it says about files, tables, pools, users, keys and certificates that only the reader has does not count."""
-    for name, value in (("hostname", "mail.example.com"), ("written_for", VERSION)):
-        if not re.search(f"^{name}:", text, re.M):
-            text += f"\n{name}: {value}\n"
+    if not re.search("^hostname:", text, re.M):
+        text += "\nhostname: mail.example.com\n"
     path.write_text(text, encoding="utf-8")
     r = subprocess.run([program("postrider"), "config", "check", str(path)], capture_output=True, text=True, timeout=60)
     theirs = "no such file|cannot (be )?read|there is no (table|pool|source .out1)|TLS needs a certificate|needs feedback.keys"
