@@ -7,7 +7,7 @@ import os
 import re
 import subprocess
 
-from harness.box import ROOT, program
+from harness.box import ROOT, VERSION, program
 
 DOCS = f"{ROOT}/docs"
 
@@ -173,3 +173,28 @@ def test_settings_exist():
              if re.fullmatch(r"[a-z_]+(\[\])?(\.[a-z0-9_]+(\[\])?)+", text) and re.match("[a-z_]+", text)[0] in roots
              and text.replace("[]", "") not in known and not text.endswith((".c", ".h", ".proto", ".py", ".yaml"))]
     assert not wrong
+
+
+RETIRED = re.findall(r'^    "([\w.]+)",$', read(f"{ROOT}/common/conf/schema/retired.c"), re.M)
+
+
+def history_in(text):
+    """The earlier releases and retired settings that a text names. A measurement may name its build, with the commit."""
+    text = re.sub(r"Postrider [\d.]+ \([0-9a-f]+\)", "", text)
+    releases = {name for name in os.listdir(f"{ROOT}/tests/released") if name[0].isdigit()} - {VERSION}
+    keys = {key for key in (name.rpartition(".")[2] for name in RETIRED) if "_" in key}
+    found = {name for name in releases if re.search(rf"(?<![\d.]){re.escape(name)}(?!\.?\d)", text)}
+    return sorted(found | {name for name in {*RETIRED, *keys} if re.search(rf"(?<!\w){re.escape(name)}\b", text)})
+
+
+def test_pages_describe_the_present():
+    sample = "Since 0.2.0. Set `by_class` or `fair_shares.mail` in 10.1.0.0/16. Postrider 0.3.0 (b81c7210)"
+    assert history_in(sample) == ["0.2.0", "by_class", "fair_shares.mail"]
+    pages = [page for page in PAGES if page not in (f"{ROOT}/CHANGELOG.md", f"{DOCS}/operate/upgrading.md")]
+    found = {page: history_in(read(page).partition("\n## On-disk formats\n")[0]) for page in pages}
+    assert not {page: names for page, names in found.items() if names}
+
+
+def test_the_changelog_names_each_retired_setting():
+    changelog = read(f"{ROOT}/CHANGELOG.md")
+    assert RETIRED and not [name for name in RETIRED if f"`{name}`" not in changelog]
