@@ -400,11 +400,13 @@ bool sched_api_guard(void *data, const struct pr_http_request *req, const struct
     /* A forwarded request may still have the word in another spelling, and "*" would then multiply without end. */
     if (node == NULL || strcmp(node, n->node_id) == 0 || pr_http_header(req, PR_HTTP_FOR_NODE) != NULL)
         return !sched_operation_refuse_query(req, route, out) && is_for_handler(n, req, route, out);
-    if (strcmp(node, "*") != 0)
+    if (route->handler == sched_api_event_stream)
+        pr_http_error(out, 400, "bad_query", "a stream cannot be forwarded: ask that node itself");
+    else if (strcmp(node, "*") != 0)
         sched_forward_answer(n, &(struct forward_wish){.node = pr_slice_str(node), .same_version = true}, req, out);
     else if (sched_operation_is_v2(route))
         pr_http_error(out, 400, "bad_query", "version 2 answers for the whole cluster: omit node=*");
-    else if (right->content || route->handler == sched_api_event_stream)
+    else if (right->content)
         pr_http_error(out, 400, "bad_query", "this cannot be asked of all nodes at once: name one");
     else if (!sched_operation_refuse_query(req, route, out))
         sched_survey_unmerged(n, req, route, out);
@@ -423,7 +425,7 @@ void sched_api_finish(void *data, const struct pr_http_route *route, struct pr_h
     struct pr_bits held = shards_held(n);
     pr_bits_keep(&held, &out->kept);
     sched_gather_say_covered(&held, n->replicas.end, out);
-    if (op->early) /* 0.3.0 sends none here, and its command expects Postrider-Shards from all nodes or from none */
+    if (op->early)
         out->mark = "Postrider-Leads";
     struct pr_bits missing = sched_gather_uncovered(&held, n->replicas.end);
     if (op->scope != API_SHARDS || op->complete || out->status != 200 || pr_bits_empty(&missing) ||
