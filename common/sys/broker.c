@@ -58,7 +58,8 @@ static bool ask_broker(int result) { return result < 0 && (errno == EACCES || er
 int pr_open(const char *path, int flags, mode_t mode)
 {
     int fd = open(path, flags, mode);
-    return ask_broker(fd) ? pr_broker_ask(PR_BROKER_OPEN, path, flags) : fd;
+    bool lacks_folder = fd < 0 && errno == ENOENT && (flags & O_CREAT) != 0; /* only the broker may make it */
+    return ask_broker(fd) || (lacks_folder && pr_brokered()) ? pr_broker_ask(PR_BROKER_OPEN, path, flags) : fd;
 }
 
 DIR *pr_opendir(const char *path)
