@@ -41,7 +41,7 @@ struct process {
     unsigned n;
     struct pr_http *http;
     uv_async_t async;
-    struct pr_filewatch *watch; /* of the rules about content */
+    struct pr_filewatch *watch; /* of the rules about content, and the keys */
     bool stopping; /* atomic, because probes read it */
     uint64_t refused_reloads; /* atomic; for a key of signatures */
 };
@@ -255,7 +255,8 @@ static void use(struct process *p, struct pr_config *config, struct dlv_signing 
     p->node.signing = dlv_signing_ref(signing);
 }
 
-static void on_rules_changed(void *data)
+/* A key file may be missing or half written for a moment, so the keys in use stay until all can be read again. */
+static void on_files_changed(void *data)
 {
     struct process *p = data;
     struct pr_config *config = pr_daemon_config(p->daemon);
@@ -263,6 +264,10 @@ static void on_rules_changed(void *data)
         return;
     read_rules(p, config);
     struct dlv_signing *signing = read_keys(p, config);
+    if (dlv_signing_loses_a_key(signing, p->node.signing)) {
+        dlv_signing_unref(signing);
+        signing = dlv_signing_ref(p->node.signing);
+    }
     use(p, config, signing);
     dlv_signing_unref(signing);
 }
@@ -280,9 +285,9 @@ static int on_start(struct pr_daemon *d, void *data)
     p->node.outages = dlv_outages_new();
     p->node.dialogues = pr_dialogues_new();
     p->node.dead_sources = dlv_dead_sources_new();
-    p->node.signing = read_keys(p, p->node.config);
-    p->watch = pr_filewatch_new(pr_daemon_loop(d), FILES_POLL_MS, on_rules_changed, p);
+    p->watch = pr_filewatch_new(pr_daemon_loop(d), FILES_POLL_MS, on_files_changed, p);
     dlv_rules_watch(p->node.config, p->watch);
+    p->node.signing = read_keys(p, p->node.config);
     read_rules(p, p->node.config);
     note_config(p, p->node.config);
     p->node.on_worker_event = on_worker_event;
@@ -335,8 +340,10 @@ static int on_start(struct pr_daemon *d, void *data)
 static int on_reload(struct pr_daemon *d, struct pr_config *config, void *data)
 {
     struct process *p = data;
+    dlv_rules_watch(config, p->watch); /* before the files are read, so that no change is missed */
     struct dlv_signing *signing = read_keys(p, config);
     if (dlv_signing_is_bad(signing)) {
+        dlv_rules_watch(pr_daemon_config(d), p->watch);
         dlv_signing_unref(signing);
         __atomic_add_fetch(&p->refused_reloads, 1, __ATOMIC_RELAXED);
         return PR_EPARSE;
@@ -344,7 +351,6 @@ static int on_reload(struct pr_daemon *d, struct pr_config *config, void *data)
     pr_daemon_bus_reload(d, p->node.bus, config, PR_ROLE_DELIVERER); /* first, because it holds the keys of new nodes */
     note_config(p, config);
     dlv_tokens_renew(p->node.tokens, config->delivery.credentials, config->delivery.n_credentials);
-    dlv_rules_watch(config, p->watch);
     read_rules(p, config);
     use(p, config, signing);
     dlv_signing_unref(signing);

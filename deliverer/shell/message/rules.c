@@ -72,6 +72,10 @@ void dlv_rules_watch(const struct pr_config *c, struct pr_filewatch *watch)
                 files[n++] = pr_conf_checks_path(k->of[i].files[j]);
             }
     }
+    for (size_t i = 0; i < c->dkim.n_keys; i++) {
+        PR_ARRAY_GROW(files, n, cap, 16);
+        files[n++] = c->dkim.keys[i].key_file;
+    }
     pr_filewatch_set(watch, files, n);
     pr_free(files);
 }

@@ -17,7 +17,7 @@ struct dlv_rule_set {
 
 /* Wrong lines are logged and left out. Where a file cannot be read, the rules of `before` (or NULL) stay in force. */
 struct dlv_rules *dlv_rules_read(const struct pr_config *c, const struct dlv_rules *before, struct pr_log *log);
-/* Call this before they are read, so that no change in between is missed. */
+/* Watches their files, and the DKIM keys. Call this before they are read, so that no change in between is missed. */
 void dlv_rules_watch(const struct pr_config *c, struct pr_filewatch *watch);
 /* For both, NULL is a no-op. */
 struct dlv_rules *dlv_rules_ref(struct dlv_rules *r);

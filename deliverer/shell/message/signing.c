@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/assert.h"
 #include "common/base/map.h"
 #include "common/mailauth/dkim/author.h"
 #include "common/mailauth/dkim/ring.h"
@@ -158,6 +159,15 @@ bool dlv_signing_is_bad(const struct dlv_signing *s)
         if (k->key == NULL && pr_readable(k->key_file))
             return true;
     }
+    return false;
+}
+
+bool dlv_signing_loses_a_key(const struct dlv_signing *now, const struct dlv_signing *before)
+{
+    pr_assert(pr_dkim_ring_count(now->ring) == pr_dkim_ring_count(before->ring));
+    for (size_t i = 0; i < pr_dkim_ring_count(now->ring); i++)
+        if (pr_dkim_ring_at(now->ring, i)->key == NULL && pr_dkim_ring_at(before->ring, i)->key != NULL)
+            return true;
     return false;
 }
 

@@ -23,6 +23,8 @@ struct dlv_signing *dlv_signing_new(const struct pr_config *c, const struct dlv_
 /* True if a key file exists but cannot be used, for example because other users may read it. A reload should then keep the
  * present keys. */
 bool dlv_signing_is_bad(const struct dlv_signing *s);
+/* True if a key of `before` is unusable in `now`. Both were made from the same configuration. */
+bool dlv_signing_loses_a_key(const struct dlv_signing *now, const struct dlv_signing *before);
 struct dlv_signing *dlv_signing_ref(struct dlv_signing *s);
 void dlv_signing_unref(struct dlv_signing *s);
 
