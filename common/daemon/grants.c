@@ -47,6 +47,9 @@ static void grant_membership(struct pr_grants *g, const struct pr_config *c)
 
 static void grant_ingress(struct pr_grants *g, const struct pr_config *c)
 {
+    char *roles = pr_bus_role_directory_in(c->runtime_dir);
+    grant(g, PR_GRANT_BUS, roles);
+    pr_free(roles);
     grant_in(g, PR_GRANT_WRITE, c->runtime_dir, "ingress.in-hand", "");
     grant_in(g, PR_GRANT_SOCKET, c->runtime_dir, "inject.http", "");
     grant(g, PR_GRANT_SOCKET, c->admin.ingress_socket);

@@ -221,6 +221,10 @@ enum pr_http_peer pr_http_peer(const struct pr_http_request *r, struct pr_buf *o
     struct ucred who;
     char text[PR_HTTP_CLIENT_LEN];
     socklen_t n = sizeof a, n_who = sizeof who;
+    if (r->http->o.for_roles) {
+        pr_buf_str(out, "ingress");
+        return PR_HTTP_PEER_ROLE;
+    }
     if (fd == NULL || getpeername(fd->connect_fd, (struct sockaddr *)&a, &n) != 0)
         return PR_HTTP_PEER_REMOTE; /* the connection is closed already */
     if (a.ss_family == AF_UNIX) {

@@ -41,9 +41,9 @@ struct pr_slice pr_http_scope(const struct pr_http_request *r);
 /* Address of the client, as text; empty for a unix socket. */
 enum { PR_HTTP_CLIENT_LEN = 46 };
 void pr_http_client(const struct pr_http_request *r, char ret[PR_HTTP_CLIENT_LEN]);
-/* Where the request comes from: the unix socket, the loopback interface, or elsewhere. Appends "uid 1000" or the
- * address. */
-enum pr_http_peer { PR_HTTP_PEER_UNIX, PR_HTTP_PEER_LOOPBACK, PR_HTTP_PEER_REMOTE };
+/* Where the request comes from: the unix socket, the loopback interface, elsewhere, or a server with for_roles. Appends
+ * "uid 1000" or the address. */
+enum pr_http_peer { PR_HTTP_PEER_UNIX, PR_HTTP_PEER_LOOPBACK, PR_HTTP_PEER_REMOTE, PR_HTTP_PEER_ROLE };
 enum pr_http_peer pr_http_peer(const struct pr_http_request *r, struct pr_buf *out);
 /* True if a client on loopback runs as the user of an ingress or deliverer (separate_users), or may do so. */
 bool pr_http_peer_is_role(const struct pr_http_request *r);
@@ -138,6 +138,7 @@ struct pr_http_options {
     struct pr_log *log;    /* for errors.h; may be NULL */
     const char *name;      /* static; of the listener, in the log */
     const char *unix_path; /* or NULL */
+    bool for_roles;        /* the socket is in the roles' directory (bus_roles.h), so opening it proves no rights */
     const char *host;
     uint16_t port; /* 0: any */
     const char *socket; /* With host: path of a unix socket that serves the same routes, for those who may open it; or

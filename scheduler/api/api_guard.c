@@ -167,6 +167,8 @@ void sched_api_caller(struct node *n, const struct pr_http_request *req, struct 
     ret->peer = pr_http_peer(req, &ret->who);
     if (ret->tenant.len > 0) {
         caller_by_credential(header, ret);
+    } else if (ret->peer == PR_HTTP_PEER_ROLE) { /* an operator's token does not count there */
+        ret->wrong_token = header != NULL;
     } else if (is_cluster_token(n, header)) {
         caller_by_cluster(req, ret);
     } else if (header != NULL) {

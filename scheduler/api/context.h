@@ -64,6 +64,7 @@ struct node {
     bool serving;
     _Atomic bool jobs_run; /* it serves, and has started its background jobs, which the API needs */
     struct pr_http *http, *dashboard; /* the same API at two addresses */
+    struct pr_http *for_roles;        /* and for tenants, through an ingress that has a user of its own */
     struct admin_certificate *admin_certificate;
     struct audit *audit;
     struct overdue *overdue; /* scheduler/api/in_force.h */

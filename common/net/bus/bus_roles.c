@@ -27,11 +27,13 @@ static bool is_separated(const struct pr_bus *b)
            pr_slice_starts(pr_slice_str(b->address), IPC);
 }
 
+char *pr_bus_role_directory_in(const char *runtime_dir) { return pr_strdup_printf("%s/roles/open", runtime_dir); }
+
 char *pr_bus_role_directory(const char *address)
 {
     if (!pr_slice_starts(pr_slice_str(address), IPC))
         return NULL;
-    char *beside = pr_file_dir_of(address + IPC.len), *dir = pr_strdup_printf("%s/roles/open", beside);
+    char *beside = pr_file_dir_of(address + IPC.len), *dir = pr_bus_role_directory_in(beside);
     pr_free(beside);
     return dir;
 }

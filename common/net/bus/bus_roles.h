@@ -12,6 +12,10 @@
 void pr_bus_ctx_separate(struct pr_bus_ctx *c);
 /* That inner directory; the caller frees it. NULL: the address is not local. */
 char *pr_bus_role_directory(const char *address);
+/* The one in runtime_dir also has the scheduler's API for tenants' credentials, for which the ingress cannot use the
+ * admin socket. Its path is no longer than the admin socket's. */
+#define PR_ROLES_API_SOCKET "api"
+char *pr_bus_role_directory_in(const char *runtime_dir);
 /* Makes it if necessary. Returns a descriptor, or -1 with errno. */
 int pr_bus_open_role_directory(const char *dir);
 

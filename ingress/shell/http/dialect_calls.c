@@ -1,11 +1,16 @@
 /* Mailgun's events and suppressions. An ingress has neither, so it asks a scheduler's admin API, with the client's own
  * credential: rights and shares are decided there, and the ingress needs no token of its own. */
+#include <fcntl.h>
+#include <unistd.h>
+
 #include "common/base/array.h"
 #include "common/conf/member_admin.h"
 #include "common/conf/roster.h"
 #include "common/json/tree.h"
 #include "common/net/bus/bus.h"
+#include "common/net/bus/bus_roles.h"
 #include "common/net/client/call.h"
+#include "common/sys/broker.h"
 #include "common/sys/clock.h"
 #include "ingress/dialects/mailgun/events.h"
 #include "ingress/shell/http/bearer.h"
@@ -32,11 +37,30 @@ static bool ask_at(struct asking *a, const struct pr_hostport *at)
     return false;
 }
 
+/* The ingress's own user cannot open the admin socket. */
+static bool ask_this_machine(struct asking *a)
+{
+    const struct pr_config *c = a->config;
+    if (!pr_brokered() || c->admin.scheduler.unix_path == NULL)
+        return ask_at(a, &c->admin.scheduler);
+    char *roles = pr_bus_role_directory_in(c->runtime_dir);
+    int dir = pr_broker_ask(PR_BROKER_OPEN, roles, O_PATH);
+    struct pr_hostport at = {0};
+    if (dir >= 0)
+        at.unix_path = pr_strdup_printf("/proc/self/fd/%d/" PR_ROLES_API_SOCKET, dir);
+    bool answered = ask_at(a, &at);
+    if (dir >= 0)
+        (void)close(dir);
+    pr_free(at.unix_path);
+    pr_free(roles);
+    return answered;
+}
+
 /* The scheduler of this machine, if there is one, and then others by turns. */
 static void ask_any(struct asking *a)
 {
     const struct pr_config *c = a->config;
-    if (ask_at(a, &c->admin.scheduler))
+    if (ask_this_machine(a))
         return;
     struct pr_arena arena = {0};
     struct pr_roster *roster = pr_bus_roster(a->in->shared->bus);
