@@ -195,7 +195,6 @@ class Box:
 
     def base(self):
         return {
-            "written_for": VERSION,
             "hostname": "mx.test.example",
             "data_dir": os.path.join(self.dir, "data"),
             "runtime_dir": os.path.join(self.dir, "run"),
