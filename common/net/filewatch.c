@@ -1,7 +1,7 @@
 /* filewatch.c
  *   1. An event in a watched folder starts the timer `settle`, so that files that belong together can be replaced together.
- *   2. When it fires, and at each poll, every file that may have changed is read and its digest compared. Its links
- *      are followed again first, because they may lead elsewhere now.
+ *   2. When it fires, and at each poll, a probe waits until the folders answer. Then every file that may have changed is
+ *      read and its digest compared. Its links are followed again first, because they may lead elsewhere now.
  *   3. Each poll begins all watches anew, which drops those that no link needs any more. */
 #include "common/net/filewatch.h"
 
@@ -20,6 +20,7 @@
 #include "common/base/slice.h"
 #include "common/sys/broker.h"
 #include "common/sys/file.h"
+#include "common/sys/file_probe.h"
 #include "common/sys/stamp.h"
 
 enum { SETTLE_MS = 100, DIGEST_BYTES = 32, DIGEST_FILE_MAX = 16 << 20, LINKS_MAX = 40 };
@@ -45,6 +46,9 @@ struct folder {
 struct pr_filewatch {
     uv_loop_t *loop;
     uv_timer_t settle, poll;
+    uv_async_t probed;
+    struct pr_file_probe *probe; /* NULL: none runs */
+    bool poll_is_due;
     void (*on_change)(void *data);
     void *data;
     struct file *files;
@@ -154,9 +158,31 @@ static void filewatch_look(struct pr_filewatch *w)
         w->on_change(w->data);
 }
 
+static void on_probe_done(void *data)
+{
+    struct pr_filewatch *w = data;
+    (void)uv_async_send(&w->probed);
+}
+
+static void start_probe(struct pr_filewatch *w)
+{
+    if (w->probe != NULL)
+        return;
+    w->probe = pr_file_probe_new(on_probe_done, w);
+    for (size_t i = 0; i < w->n_files; i++)
+        pr_file_probe_add(w->probe, w->files[i].path);
+    pr_file_probe_start(w->probe);
+}
+
+static void end_probe(struct pr_filewatch *w)
+{
+    pr_file_probe_free(w->probe);
+    w->probe = NULL;
+}
+
 static void on_settle(uv_timer_t *t)
 {
-    filewatch_look(t->data);
+    start_probe(t->data);
 }
 
 /* ---- folders ---- */
@@ -286,11 +312,23 @@ static void forget_files(struct pr_filewatch *w)
 static void on_poll(uv_timer_t *t)
 {
     struct pr_filewatch *w = t->data;
-    forget_folders(w);
+    w->poll_is_due = true;
+    start_probe(w);
+}
+
+static void on_probed(uv_async_t *a)
+{
+    struct pr_filewatch *w = a->data;
+    if (w->probe == NULL || !pr_file_probe_is_done(w->probe))
+        return;
+    end_probe(w);
+    if (w->poll_is_due)
+        forget_folders(w);
+    w->poll_is_due = false;
     filewatch_look(w);
 }
 
-static void on_timer_closed(uv_handle_t *h)
+static void on_handle_closed(uv_handle_t *h)
 {
     struct pr_filewatch *w = h->data;
     w->handles--;
@@ -309,8 +347,9 @@ struct pr_filewatch *pr_filewatch_new(uv_loop_t *loop, uint64_t poll_ms, void (*
     pr_map_init(&w->folder_by_path, 0);
     (void)uv_timer_init(loop, &w->settle);
     (void)uv_timer_init(loop, &w->poll);
-    w->settle.data = w->poll.data = w;
-    w->handles = 2;
+    (void)uv_async_init(loop, &w->probed, on_probed);
+    w->settle.data = w->poll.data = w->probed.data = w;
+    w->handles = 3;
     (void)uv_timer_start(&w->poll, on_poll, poll_ms, poll_ms);
     return w;
 }
@@ -324,6 +363,7 @@ void pr_filewatch_set(struct pr_filewatch *w, const char *const *paths, size_t n
 {
     struct pr_map before;
     struct file *files = pr_calloc(n + 1, sizeof *files);
+    end_probe(w);
     pr_map_init(&before, 0);
     for (size_t i = 0; i < w->n_files; i++)
         (void)pr_map_put_str(&before, pr_slice_str(w->files[i].path), &w->files[i]);
@@ -351,8 +391,10 @@ void pr_filewatch_stop(struct pr_filewatch *w)
     if (w == NULL || w->stopped)
         return;
     w->stopped = true;
+    end_probe(w);
     forget_files(w);
     forget_folders(w);
-    uv_close((uv_handle_t *)&w->settle, on_timer_closed);
-    uv_close((uv_handle_t *)&w->poll, on_timer_closed);
+    uv_close((uv_handle_t *)&w->settle, on_handle_closed);
+    uv_close((uv_handle_t *)&w->poll, on_handle_closed);
+    uv_close((uv_handle_t *)&w->probed, on_handle_closed);
 }

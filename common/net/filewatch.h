@@ -3,7 +3,8 @@
  * It watches the folder of each file, and of each symbolic link that leads to it (inotify), and compares the content. So
  * a file may be written in place, replaced by rename, or be a link whose target changes, again and again. (Kubernetes swaps
  * a link named ..data in the folder; a watch on the file itself would notice only the first swap.) A slow poll finds
- * changes without events: replaced folders, network file systems.
+ * changes without events: replaced folders, network file systems. While a folder hangs, the watch waits and the loop
+ * goes on; only pr_filewatch_set would hang.
  *
  * Owns: copies of the names. Thread: that of its loop; files are read on it, so use the main loop. */
 #ifndef PR_NET_FILEWATCH_H

@@ -77,6 +77,8 @@ static bool needs(const struct pr_config *c, unsigned reader, const struct conf_
         const struct pr_conf_join_secret *s = element;
         return pr_slice_eq_str(pr_conf_choice_at(roles->choices, s->role), role);
     }
+    if (begins_with_any(item->path, "admin.tls.certificate admin.tls.ca_file"))
+        return reader == PR_CONF_BY_INGRESS; /* to check the schedulers that it asks for Mailgun's events */
     if (begins_with_any(item->path, "tables[]"))
         return needs_table(c, reader, element);
     return pr_conf_user_of(item->path) == reader || begins_with_any(item->path, "feedback.keys forwarding reply_file");
@@ -116,6 +118,11 @@ void pr_conf_report_role_files(const struct pr_conf_report *report, const struct
         for (const struct conf_source *s = report->sources; s != NULL; s = s->next)
             report_file(&p, s->secret, s->element, s->path);
     }
+}
+
+bool pr_conf_looks_at_files(const struct pr_conf_report *report)
+{
+    return (report->readers & PR_CONF_BY_ALL) != PR_CONF_BY_COMMAND;
 }
 
 void pr_conf_mark_withheld(struct pr_config *c, struct pr_conf_report *report)

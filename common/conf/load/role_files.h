@@ -25,6 +25,10 @@ PR_MUST_USE int pr_config_load_files(const char *path, const struct pr_role_file
 /* True if the table has the other daemon's passwords, so that this one need not be able to read it. */
 bool pr_config_withholds_table(const struct pr_config *c, bool from_deliverer, const struct pr_conf_table *t);
 
+/* False if only the command loads the configuration. It does not use the daemons' files, and must work while their
+ * folder hangs. */
+bool pr_conf_looks_at_files(const struct pr_conf_report *report);
+
 /* For the load. A pod has no broker, and simply lacks the secrets of other roles. */
 void pr_conf_mark_withheld(struct pr_config *c, struct pr_conf_report *report);
 void pr_conf_report_role_files(const struct pr_conf_report *report, const struct pr_role_files *files);

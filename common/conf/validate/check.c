@@ -3,6 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
+#include "common/conf/load/role_files.h"
 #include "common/conf/parse/value.h"
 #include "common/conf/validate/check.h"
 #include "common/sys/broker.h"
@@ -21,7 +22,7 @@ void pr_conf_validate(const struct conf_check *k, enum conf_phase phase)
 
 void pr_conf_check_readable(const struct conf_check *k, const char *item, const void *element, const char *path)
 {
-    if (conf_is_path(path) && !pr_readable(path))
+    if (conf_is_path(path) && pr_conf_looks_at_files(k->report) && !pr_readable(path))
         pr_conf_report(k->report, pr_conf_missing_file(k->c, path), place(k, item, element), NULL, "%s cannot be read",
                        path);
 }

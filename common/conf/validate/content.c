@@ -4,7 +4,6 @@
 
 #include "common/conf/validate/check.h"
 #include "common/mail/address.h"
-#include "common/sys/broker.h"
 
 static void check_rules(const struct conf_check *k, const char *at, const void *element, const struct pr_conf_checks *rules)
 {
@@ -13,9 +12,7 @@ static void check_rules(const struct conf_check *k, const char *at, const void *
         struct pr_buf path = {0};
         pr_buf_printf(&path, "%s.%s", at, keys[i]);
         for (size_t j = 0; j < rules->of[i].n; j++)
-            if (!pr_readable(pr_conf_checks_path(rules->of[i].files[j])))
-                pr_conf_report(k->report, pr_conf_missing_file(k->c, pr_conf_checks_path(rules->of[i].files[j])), place(k, pr_buf_cstr(&path), element), NULL,
-                               "%s cannot be read", pr_conf_checks_path(rules->of[i].files[j]));
+            pr_conf_check_readable(k, pr_buf_cstr(&path), element, pr_conf_checks_path(rules->of[i].files[j]));
         pr_buf_fini(&path);
     }
 }

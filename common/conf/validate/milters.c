@@ -2,6 +2,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/conf/load/role_files.h"
 #include "common/conf/parse/value.h"
 #include "common/conf/validate/check.h"
 
@@ -11,11 +12,12 @@ static void check_address(const struct conf_check *k, const char *path, const st
     struct conf_fault f = {0};
     struct pr_hostport ignored;
     struct stat st;
+    bool looks = m->at.unix_path != NULL && pr_conf_looks_at_files(k->report);
     if (pr_conf_parse_milter(pr_slice_str(m->address), &conf_impl(k->c)->arena, &ignored, &f) != 0)
         error_at(k, at, pr_buf_cstr(&f.hint), "%s", pr_buf_cstr(&f.message));
-    else if (m->at.unix_path != NULL && stat(m->at.unix_path, &st) == 0 && !S_ISSOCK(st.st_mode))
+    else if (looks && stat(m->at.unix_path, &st) == 0 && !S_ISSOCK(st.st_mode))
         error_at(k, at, "the socket that its own configuration names", "%s is not a socket", m->at.unix_path);
-    else if (m->at.unix_path != NULL && stat(m->at.unix_path, &st) != 0)
+    else if (looks && stat(m->at.unix_path, &st) != 0)
         warn_at(k, at, "start the program, or correct the path", "there is no socket %s now", m->at.unix_path);
     pr_conf_fault_fini(&f);
 }
@@ -34,7 +36,7 @@ static void check_service(const struct conf_check *k, const struct pr_conf_milte
         error_at(k, at, "like [/usr/bin/policyd-spf]", "the command is empty");
     else if (program != NULL && program[0] != '/')
         error_at(k, at, "begin it with /", "\"%s\" is not an absolute path", program);
-    else if (program != NULL && access(program, X_OK) != 0)
+    else if (program != NULL && pr_conf_looks_at_files(k->report) && access(program, X_OK) != 0)
         warn_at(k, at, "install it; arguments are further items of the list", "%s cannot be run", program);
 }
 

@@ -5,6 +5,7 @@
 #include "common/conf/delivery/oauth2_file.h"
 #include "common/conf/parse/value.h"
 #include "common/conf/delivery/transport.h"
+#include "common/conf/load/role_files.h"
 #include "common/conf/validate/check.h"
 #include "common/conf/delivery/policy.h"
 #include "common/mail/address.h"
@@ -208,7 +209,7 @@ static void check_password_file(const struct conf_check *k, const struct pr_conf
 {
     struct pr_login *login = NULL;
     const char *why = "";
-    if (!conf_is_path(r->password_file))
+    if (!conf_is_path(r->password_file) || !pr_conf_looks_at_files(k->report))
         return;
     pr_conf_report_file(k->report, NULL, pr_slice_str(r->password_file));
     if (pr_login_load(r->password_file, pr_slice_str(r->login), &login, &why) != 0) {
@@ -229,7 +230,7 @@ static void check_oauth2_file(const struct conf_check *k, const struct pr_conf_c
         error_at(k, at, "remove one of them", "there is both an oauth2_file and a password_file");
     if (r->login == NULL)
         error_at(k, at, "add login, with the address of the mailbox", "XOAUTH2 needs a login");
-    if (!conf_is_path(r->oauth2_file))
+    if (!conf_is_path(r->oauth2_file) || !pr_conf_looks_at_files(k->report))
         return;
     pr_conf_report_file(k->report, NULL, pr_slice_str(r->oauth2_file));
     json_decref(pr_oauth2_file_read(r->oauth2_file, &why));

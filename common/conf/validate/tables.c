@@ -5,7 +5,6 @@
 #include "common/conf/validate/check.h"
 #include "common/conf/shared.h"
 #include "common/conf/receiving/virtual.h"
-#include "common/sys/broker.h"
 
 static const struct {
     bool entries, file, query, tables;
@@ -138,9 +137,7 @@ static void check_table(const struct conf_check *k, const struct pr_conf_table *
         conf_error(k->report, place(k, "tables[].entries", t), "one of them", "table %s has a file and entries", t->name);
     if (t->file == NULL && takes[t->type].file && !takes[t->type].entries && !takes[t->type].remote)
         conf_error(k->report, at, "file: /etc/postrider/NAME", "table %s has no file", t->name);
-    if (conf_is_path(t->file) && !pr_readable(t->file))
-        pr_conf_report(k->report, pr_conf_missing_file(k->c, t->file), place(k, "tables[].file", t), NULL, "%s cannot be read",
-                       t->file);
+    pr_conf_check_readable(k, "tables[].file", t, t->file);
 }
 
 bool pr_conf_table_named(const struct pr_config *c, const char *name)

@@ -3,6 +3,7 @@
 #include "common/base/suggest.h"
 #include "common/conf/validate/check.h"
 #include "common/conf/delivery/transport.h"
+#include "common/conf/load/role_files.h"
 #include "common/conf/parse/value.h"
 #include "common/mail/address.h"
 #include "common/sys/broker.h"
@@ -138,7 +139,8 @@ static void check_target(const struct conf_check *k, const struct pr_conf_route 
     struct conf_mark at = place(k, "routes[].via", r);
     struct conf_fault f = {0};
     bool other_user = pr_brokered() && (k->report->readers & PR_CONF_BY_DELIVERER) == 0;
-    if (pr_route_kind(r)->check != NULL && !other_user && pr_route_kind(r)->check(r, &f) != PR_OK)
+    bool looks = pr_conf_looks_at_files(k->report) && !other_user;
+    if (pr_route_kind(r)->check != NULL && looks && pr_route_kind(r)->check(r, &f) != PR_OK)
         conf_warning(k->report, at, f.hint.len > 0 ? pr_buf_cstr(&f.hint) : NULL, "%s", pr_buf_cstr(&f.message));
     if (pr_route_kind(r)->agent && !pr_route_kind(r)->as_user && pr_conf_is_filter(pr_slice_str(r->domain)))
         conf_error(k->report, at, "like \"[127.0.0.1]:10024\"", "a content filter speaks SMTP or LMTP");
