@@ -285,6 +285,5 @@ pr_program(queue_bench tests/bench/queue_bench.c raft store)
 pr_program(event_fill tests/bench/event_fill.c queue store sys)
 pr_program(list_fill tests/bench/list_fill.c queue store sys)
 pr_program(stats_fill tests/bench/stats_fill.c scheduler_stats)
-set_target_properties(stats_fill PROPERTIES EXCLUDE_FROM_ALL ON)
 
 # The core symbol check needs plain archives; it and the layer check run from tests/run.sh (tests/lint).

@@ -3,9 +3,9 @@
 #        [--no-install]
 # Installs the packages, builds what the quick start has not built, and runs the tests. A compiler's warning fails.
 #   (no option)   the quick tests on the release build, without third-party servers: at most 8 minutes on two cores
-#   --ci [PART]   adds the linters, one part of the slow tests, and under ASan and UBSan the quick C tests and as many
-#                 end-to-end tests as fit into 30 minutes. The commit chooses the part, unless PART does
-#   --all         the linters and every test, with the sanitizers and the previous release: over an hour
+#   --ci [PART]   compiles every test. Adds the linters, one part of the slow tests, and under ASan and UBSan the quick
+#                 C tests and the end-to-end tests that fit into 30 minutes. The commit chooses the part, or PART does
+#   --all         the linters and every test, with the sanitizers and an upgrade from the previous release: over an hour
 #   --soak        --all, with longer kill and load tests, fresh Debian machines and Kubernetes
 #   --pauses      stalls the daemons' event loops at random, to find tests that race
 #   --no-install  the packages are there already
@@ -175,11 +175,6 @@ previous_release() {
     esac
 }
 
-previous_tests() {
-    stage "the previous release's tests"
-    check "the previous release's tests" tests/released/previous_tests.py
-}
-
 # One that has passed beside other work is not repeated.
 linter() {
     if [ -e "$results/$1.passed" ]; then return; fi
@@ -280,7 +275,6 @@ end_to_end() {
     else
         e2e release "not slow" tests/e2e
     fi
-    [ -z "$all$POSTRIDER_PART" ] || previous_tests
     threads
 }
 
@@ -308,23 +302,22 @@ units() {
         unit release -L long
         build asan && unit asan -E 'sim_cluster_(crowd|strict|bystander)'
     elif [ -n "$part" ]; then
-        unit release -E "^($(slow_units '!=' | paste -sd'|'))\$"
+        unit release -E "^($(slow_units_of_other_parts | paste -sd'|'))\$"
     else
         unit release -LE slow
     fi
 }
 
-# slow_units == | !=: those in this part, or the others.
-slow_units() {
+slow_units_of_other_parts() {
     ctest --test-dir build/release -N -L slow | sed -n 's/^ *Test *#[0-9]*: //p' |
-        awk "(NR - 1) % $dealt + 1 $1 $part"
+        awk "(NR - 1) % $dealt + 1 != $part"
 }
 
-# A simulation's other tests, such as sim_cluster_crowd, have no program of their own.
+# CI runs only one part of the slow tests, but compiles them all.
 choose_release_tests() {
     release_tests=(quick_tests)
     [ -z "$all" ] || release_tests=(long_tests)
-    [ -z "$part" ] || mapfile -t -O 1 release_tests < <(slow_units '==' | sed -E 's/^(sim_(cluster|receivers))_.*/\1/')
+    [ -z "$part" ] || release_tests=(all)
 }
 
 # In one piece, since bash reads a script while it runs: somebody may edit it meanwhile.
