@@ -1,6 +1,4 @@
 """New sources: the budget of a day holds, the rest leaves from known sources or waits, and a complaint stops the growth."""
-import datetime
-
 import pytest
 
 from harness.box import Box
@@ -12,18 +10,19 @@ from harness.warmup import sent, submit
 
 NEW, OLD, ALONE = "127.0.9.1", "127.0.9.2", "127.0.9.3"
 BUDGET, REFUSAL = 12, "421 4.7.0 enough from you"
+RESERVE = 2  # for transactional mail, beside BUDGET. The smaller budgets keep one message
 
 
 @pytest.fixture(scope="module")
 def warming(request):
     b = Box(request.module.__name__)
-    start = str(today() - datetime.timedelta(days=1))
+    start = str(today())
     b.start(config={
         "queue": {"shards": 4, "retry": ["1s"], "delay_warning": "0s"},
         "replies": [{"name": "enough", "match": "enough from you", "about": "source", "then": "wait", "for": "1h", "sample": REFUSAL}],
         "providers": [{"name": "bigmail", "domains": ["bigmail.example"]}, {"name": "grey", "domains": ["grey.example"]}],
-        "sources": [{"name": "new", "ipv4": NEW, "warmup": {"start": start, "days": [5, BUDGET, 1000]}},
-                    {"name": "alone", "ipv4": ALONE, "warmup": {"start": start, "days": [1, 5, 1000], "own": ["bigmail=1 3"]}},
+        "sources": [{"name": "new", "ipv4": NEW, "warmup": {"start": start, "days": [BUDGET + RESERVE, 1000]}},
+                    {"name": "alone", "ipv4": ALONE, "warmup": {"start": start, "days": [6, 1000], "own": ["bigmail=4 9"]}},
                     {"name": "old", "ipv4": OLD}],
         "pools": [{"name": "default", "sources": ["new", "old"]}, {"name": "alone", "sources": ["alone"], "senders": ["alone.example"]}],
     })
@@ -42,7 +41,7 @@ def test_most_mail_leaves_from_known_sources(warming):
     submit(b, 80, "other.example")
     wait_until(lambda: len(sent(b, NEW) + sent(b, OLD)) == 80, 60, "80 messages")
     assert len(sent(b, NEW)) == BUDGET
-    wait_until(lambda: budget(b, "new").items() >= {"for": "other", "day": 2, "budget": BUDGET, "used": BUDGET, "paused": None}.items(), 20, "what is used")
+    wait_until(lambda: budget(b, "new").items() >= {"for": "other", "day": 1, "budget": BUDGET + RESERVE, "used": BUDGET, "paused": None}.items(), 20, "what is used")
     # Each provider has its own budget.
     submit(b, 80, "bigmail.example")
     wait_until(lambda: len(sent(b, NEW, "bigmail.example") + sent(b, OLD, "bigmail.example")) == 80, 60, "80 messages")

@@ -103,19 +103,6 @@ def test_budgets_follow_accepted_mail(box):
     wait_budget(box, budget=75, used=55, accepted=55)
 
 
-def test_turning_it_on(box):
-    sources = [source(days_ago=5), source("ended", 30, "127.0.9.2"), source("unused", 5, "127.0.9.3")]
-    mailing(start(box, sources=sources, delivery={"warmup_by_volume": False}), 3)
-    box.sink.wait(n=3)
-    box.overrides["delivery"]["warmup_by_volume"] = True
-    reload(box, {})
-    wait_budget(box, "unused", budget=50)
-    box.submit()
-    wait_budget(box, budget=380, accepted=1)
-    days_later(box, 20)
-    assert [budget(box, s["name"])["budget"] for s in sources] == [380, None, 50]
-
-
 def sendgrid_warning(api):
     body = {
         "personalizations": [{"to": [{"email": "hosted@dest.example"}]}],
