@@ -20,7 +20,6 @@ enum {
     WIRE_VERSION = 1,        /* the version that we send */
     WIRE_VERSION_OLDEST = 1, /* the oldest version that we accept */
     WIRE_FEATURE_LEVEL = 18,
-    WIRE_LEVEL_PLACEMENT = 12,
     WIRE_LEVEL_OLDEST = 18, /* the lowest that we run beside. Stored data may have any lower one */
 };
 
