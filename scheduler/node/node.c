@@ -42,6 +42,7 @@
 #include "scheduler/node/master_keys.h"
 #include "scheduler/node/pod.h"
 #include "scheduler/node/replica_start.h"
+#include "scheduler/node/roles_api.h"
 #include "scheduler/state/keyring.h"
 #include "scheduler/state/metrics.h"
 #include "scheduler/state/silence_book.h"
@@ -102,6 +103,7 @@ int sched_node_serve_http(struct node *n, const struct pr_hostport *at, struct p
     struct pr_http_options o = {.log = n->log,
                                 .name = "admin",
                                 .unix_path = at->unix_path,
+                                .for_roles = ret == &n->for_roles,
                                 .host = at->host,
                                 .port = at->port,
                                 .threads = HTTP_THREADS,
@@ -145,6 +147,8 @@ static int start_http(struct node *n)
     /* The node can work without the dashboard's own address. */
     if (rc == 0 && (more->host != NULL || more->unix_path != NULL) && sched_node_serve_http(n, more, &n->dashboard) != 0)
         pr_warn(n->log, "no_dashboard", PR_S("hint", "choose another admin.dashboard and restart the scheduler"));
+    if (rc == 0)
+        sched_roles_api_start(n);
     return rc;
 }
 
@@ -314,6 +318,7 @@ static void release(struct node *n)
     sched_master_keys_stop(n);
     sched_joining_stop(n);
     sched_pod_free(n->pod);
+    pr_http_stop(n->for_roles);
     pr_http_stop(n->dashboard);
     pr_http_stop(n->http);
     sched_admin_certificate_free(n->admin_certificate);
