@@ -8,7 +8,7 @@
 static int print_openapi(void)
 {
     struct pr_buf text = {0};
-    sched_openapi_write(true, &text);
+    sched_openapi_write(&text);
     bool failed = fputs(pr_buf_cstr(&text), stdout) < 0 || fflush(stdout) != 0;
     pr_buf_fini(&text);
     return failed;

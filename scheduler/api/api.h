@@ -136,9 +136,8 @@ struct json_t *sched_api_read_json(const struct pr_http_request *req, const char
  * refused, unless the action ends a suspension (`ends`). Returns 0, or an error reply has been made. */
 PR_MUST_USE int sched_api_destination_named(const struct pr_config *c, const char *text, bool ends, struct pr_buf *ret,
                                             struct pr_http_response *out);
-/* Reads a parameter of the query, if it is there: from 1 to max. False after an error reply with this code. */
-bool sched_api_number(const struct pr_http_request *req, const char *name, uint32_t max, uint32_t *value, const char *code,
-                      struct pr_http_response *out);
+/* A NUMBER of table.inc; the guard has checked its range. */
+uint32_t sched_api_number(const struct pr_http_request *req, const char *name, uint32_t absent);
 /* True if this node answers for the shard: it has a replica that leads, or there is no cluster. So clients that ask all
  * nodes get each message once. */
 bool sched_api_holds(const struct node *n, uint32_t shard);

@@ -31,8 +31,7 @@ void sched_api_backups(void *data, const struct pr_http_request *req, struct pr_
             J_UINT("shards_done", s.progress.shards_done), J_UINT("shards", s.progress.shards),
             J_UINT("bytes", s.progress.bytes), J_OR_NULL(s.newest_s != 0, J_UINT("newest_ms", s.newest_s * 1000)),
             J_UINT("requests", s.requests));
-    if (pr_slice_starts(pr_http_path(req), PR_SLICE_LIT(API_V2)) || sched_forward_hop(req) != PR_HTTP_DIRECT)
-        pr_json(&out->body, J_OR_NULL(s.restorable_ms != 0, J_UINT("restorable_ms", s.restorable_ms)));
+    pr_json(&out->body, J_OR_NULL(s.restorable_ms != 0, J_UINT("restorable_ms", s.restorable_ms)));
     if (elsewhere)
         pr_json(&out->body, J_ARRAY("missing_shards", J_UINT(NULL, 0)));
     if (last->request != 0)

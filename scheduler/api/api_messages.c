@@ -15,7 +15,7 @@
 #include "scheduler/storage/queue/suppress_read.h"
 #include "scheduler/shard/reports/shard_list.h"
 
-enum { LIMIT_DEFAULT = 50, LIMIT_MAX = 1000, SCAN_MAX = 100000 };
+enum { LIMIT_DEFAULT = 50, SCAN_MAX = 100000 };
 
 static const char *const status_names[MAIL_RCPT_STATUS_NR] = {"pending", "delivered", "failed", "expired"};
 static const char *const notify_names[] = {"never", "success", "failure", "delay"};
@@ -168,16 +168,9 @@ static bool on_row(void *data, const struct api_row *row)
     return ++l->n < l->limit;
 }
 
-static int number(const char *text, uint64_t def, uint64_t max, uint64_t *ret)
-{
-    *ret = def;
-    return text == NULL ? 0 : pr_parse_u64(pr_slice_str(text), max, ret);
-}
-
-static int read_query(const struct pr_http_request *req, struct api_filter *f, struct api_cursor *at, uint64_t *ret_limit)
+static int read_query(const struct pr_http_request *req, struct api_filter *f, struct api_cursor *at)
 {
     const char *state = pr_http_query(req, "state"), *cursor = pr_http_query(req, "cursor");
-    uint64_t older_s = 0;
     *f = (struct api_filter){
         .domain = pr_slice_str(pr_http_query(req, "domain")),
         .destination = pr_slice_str(pr_http_query(req, "destination")),
@@ -188,11 +181,9 @@ static int read_query(const struct pr_http_request *req, struct api_filter *f, s
         .by_state = state != NULL,
         .at_ms = pr_clock_now().wall.ms,
     };
-    if (number(pr_http_query(req, "limit"), LIMIT_DEFAULT, LIMIT_MAX, ret_limit) != 0 || *ret_limit == 0 ||
-        number(pr_http_query(req, "older_than_s"), 0, UINT32_MAX, &older_s) != 0 ||
-        (state != NULL && sched_api_state_parse(state, &f->state) != 0))
-        return PR_EPARSE;
-    f->older_than_ms = older_s * 1000;
+    if (state != NULL)
+        PR_TRY(sched_api_state_parse(state, &f->state));
+    f->older_than_ms = sched_api_number(req, "older_than_s", 0) * UINT64_C(1000);
     return cursor == NULL || cursor[0] == '\0' ? 0 : sched_api_cursor_parse(cursor, at);
 }
 
@@ -213,10 +204,9 @@ void sched_api_messages(void *data, const struct pr_http_request *req, struct pr
     struct api_filter f;
     struct api_cursor at = {0};
     struct listing l = {.node = n, .out = &out->body};
-    uint64_t limit = 0;
-    if (read_query(req, &f, &at, &limit) != 0 || (at.shard > 0 && at.shard >= n->replicas.end)) {
-        pr_http_error(out, 400, "bad_query", "limit (1 to %d), cursor, state (ready, scheduled, inflight, held), domain, "
-                      "destination, sender, recipient, tenant, campaign and older_than_s are supported", LIMIT_MAX);
+    uint32_t limit = sched_api_number(req, "limit", LIMIT_DEFAULT);
+    if (read_query(req, &f, &at) != 0 || (at.shard > 0 && at.shard >= n->replicas.end)) {
+        pr_http_error(out, 400, "bad_query", "cursor is the \"next\" of an earlier answer");
         return;
     }
     struct pr_config *config = sched_node_config(n);

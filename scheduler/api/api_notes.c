@@ -7,7 +7,7 @@
 #include "scheduler/storage/queue/queue_read.h"
 #include "scheduler/api/api.h"
 
-enum { LIMIT = 100, LIMIT_MAX = 10000 };
+enum { LIMIT = 100 };
 
 struct listing {
     struct pr_buf *out;
@@ -30,10 +30,8 @@ void sched_api_notes(void *data, const struct pr_http_request *req, struct pr_ht
 {
     struct node *n = data;
     const char *prefix = pr_http_query(req, "prefix");
-    uint32_t limit = LIMIT;
+    uint32_t limit = sched_api_number(req, "limit", LIMIT);
     int rc = 0;
-    if (!sched_api_number(req, "limit", LIMIT_MAX, &limit, "invalid", out))
-        return;
     struct listing l = {.out = &out->body, .after = pr_slice_str(pr_http_query(req, "cursor"))};
     pr_json(&out->body, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("notes"));
     for (uint32_t s = 0; rc == 0 && s < n->replicas.end; s++) {

@@ -7,7 +7,7 @@
 #include "common/json/tree.h"
 #include "scheduler/api/api.h"
 
-enum { TOP = 20, TOP_MAX = 100000, SIMILAR_MAX = 1000, NAMES_MAX = 1 << 20 /* of all shards together */ };
+enum { TOP = 20, SIMILAR_MAX = 1000, NAMES_MAX = 1 << 20 /* of all shards together */ };
 
 static int by_share(const void *a, const void *b)
 {
@@ -30,9 +30,7 @@ void sched_api_rates(void *data, const struct pr_http_request *req, struct pr_ht
 {
     struct node *n = data;
     const char *limit = pr_http_query(req, "limit"), *by = pr_http_query(req, "by");
-    uint32_t top = TOP;
-    if (!sched_api_number(req, "top", TOP_MAX, &top, "invalid", out))
-        return;
+    uint32_t top = sched_api_number(req, "top", TOP);
     if (by != NULL && limit == NULL) {
         pr_http_error(out, 400, "invalid", "by needs limit");
         return;

@@ -215,14 +215,10 @@ void sched_api_error_reply(struct pr_http_response *out, int rc)
     pr_http_error(out, 500, "internal", "%s", pr_strerror(rc));
 }
 
-bool sched_api_number(const struct pr_http_request *req, const char *name, uint32_t max, uint32_t *value, const char *code,
-                      struct pr_http_response *out)
+uint32_t sched_api_number(const struct pr_http_request *req, const char *name, uint32_t absent)
 {
-    const char *text = pr_http_query(req, name);
-    bool good = text == NULL || (pr_parse_u32(pr_slice_str(text), max, value) == 0 && *value > 0);
-    if (!good)
-        pr_http_error(out, 400, code, "%s must be a number from 1 to %u", name, max);
-    return good;
+    uint32_t value;
+    return pr_parse_u32(pr_slice_str(pr_http_query(req, name)), UINT32_MAX, &value) == 0 ? value : absent;
 }
 
 int sched_api_parse_id(struct node *n, struct pr_slice text, uint32_t *ret_shard, uint64_t *ret_msg_id,

@@ -200,7 +200,7 @@ static int write_list(struct node *n, struct pr_slice address, struct listing *l
 
 void sched_api_suppressions(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
-    const char *limit = pr_http_query(req, "limit"), *cause = pr_http_query(req, "cause"), *address = pr_http_query(req, "address");
+    const char *cause = pr_http_query(req, "cause"), *address = pr_http_query(req, "address");
     struct pr_buf cursor = {0}, contains = {0};
     plain_text(pr_slice_str(pr_http_query(req, "contains")), &contains);
     struct pr_config *config = sched_node_config(data);
@@ -208,13 +208,10 @@ void sched_api_suppressions(void *data, const struct pr_http_request *req, struc
     l.contains = pr_buf_slice(&contains);
     l.list = list_name(pr_slice_str(pr_http_query(req, "list")));
     l.cause = pr_mail_cause_named(pr_slice_str(cause));
+    l.limit = sched_api_number(req, "limit", LIMIT);
     const struct list_facts facts = await_list(data);
     int rc = 0;
-    if (limit != NULL && (pr_parse_u32(pr_slice_str(limit), LIMIT_MAX, &l.limit) != 0 || l.limit == 0))
-        pr_http_error(out, 400, "bad_limit", "limit must be a number from 1 to %d", LIMIT_MAX);
-    else if (cause != NULL && l.cause == MAIL_CAUSE_NR)
-        pr_http_error(out, 400, "bad_cause", "cause must be bounce, complaint, unsubscribe or manual");
-    else if (address != NULL && !pr_mail_suppression_address_valid(pr_slice_str(address)))
+    if (address != NULL && !pr_mail_suppression_address_valid(pr_slice_str(address)))
         pr_http_error(out, 400, "bad_address", "that is not an address like ann@example.com");
     else if (!read_cursor(data, req, &cursor))
         pr_http_error(out, 400, "bad_cursor", "cursor is the \"next\" of an earlier answer");

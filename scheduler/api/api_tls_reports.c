@@ -9,7 +9,7 @@
 #include "scheduler/api/api.h"
 #include "scheduler/shard/reports/shard_tls_reports.h"
 
-enum { LIMIT = 100, LIMIT_MAX = 100000 };
+enum { LIMIT = 100 };
 
 static void add_tally(const struct pr_config *c, const struct pr_tlsrpt_tally *t, pr_wall day, struct pr_buf *out)
 {
@@ -48,11 +48,9 @@ static int list_shard(struct shard *s, const struct pr_config *c, struct pr_slic
 void sched_api_tls_reports(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct node *n = data;
-    uint32_t limit = LIMIT;
+    uint32_t limit = sched_api_number(req, "limit", LIMIT);
     struct pr_buf domain = {0};
     int rc = 0;
-    if (!sched_api_number(req, "limit", LIMIT_MAX, &limit, "invalid", out))
-        return;
     struct pr_config *c = sched_node_config(n);
     pr_mail_domain_normalize(pr_slice_str(pr_http_query(req, "domain")), &domain);
     pr_json(&out->body, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("reports"));

@@ -140,7 +140,7 @@ static bool parse_token(struct pr_slice text, char out[sizeof(struct wire_token)
 
 /* ---- search by recipient, sender and Message-ID ---- */
 
-enum { FOUND_DEFAULT = 50, FOUND_MAX = 1000, FOUND_ALL = 100000 };
+enum { FOUND_DEFAULT = 50, FOUND_ALL = 100000 };
 
 struct search {
     struct pr_slice recipient, domain, sender, message_id, tenant, campaign; /* empty: any */
@@ -361,8 +361,7 @@ void sched_api_history(void *data, const struct pr_http_request *req, struct pr_
     struct node *n = data;
     struct pr_buf *b = &out->body;
     struct found *found;
-    const char *limit = pr_http_query(req, "limit");
-    uint64_t total, want = FOUND_DEFAULT, oldest = n->started_ms;
+    uint64_t total, oldest = n->started_ms;
     struct search q = {
         .recipient = pr_slice_str(pr_http_query(req, "recipient")),
         .domain = pr_slice_str(pr_http_query(req, "domain")),
@@ -372,14 +371,11 @@ void sched_api_history(void *data, const struct pr_http_request *req, struct pr_
         .since_ms = sched_tenant_since_ms(n, req),
         .campaign = pr_slice_str(pr_http_query(req, "campaign")),
     };
-    if ((limit != NULL && pr_parse_u64(pr_slice_str(limit), FOUND_MAX, &want) != 0) || want == 0 ||
-        q.recipient.len + q.domain.len + q.sender.len + q.message_id.len + q.tenant.len + q.campaign.len == 0) {
-        pr_http_error(out, 400, "bad_query",
-                      "recipient, domain, sender, message_id, tenant or campaign is required; limit must be 1 to %d", FOUND_MAX);
+    if (q.recipient.len + q.domain.len + q.sender.len + q.message_id.len + q.tenant.len + q.campaign.len == 0) {
+        pr_http_error(out, 400, "bad_query", "recipient, domain, sender, message_id, tenant or campaign is required");
         return;
     }
-    /* Schedulers that do not know `all` give as many as `limit` says. */
-    q.limit = pr_http_query(req, "all") != NULL ? FOUND_ALL : want;
+    q.limit = pr_http_query(req, "all") != NULL ? FOUND_ALL : sched_api_number(req, "limit", FOUND_DEFAULT);
     size_t shown = search(n, &q, &found, &total);
     REPLICAS_EACH(s, &n->replicas) {
         struct pr_buf none = {0};

@@ -31,7 +31,7 @@ struct forward_wish {
     struct pr_slice node;
     struct pr_slice method, target, body; /* method empty: those of the request, without its `node` */
     bool last;                            /* the node must not pass it on */
-    bool same_version;                    /* otherwise it is asked in version 1, which all releases know */
+    bool same_version;                    /* otherwise it is asked in version 1 */
     bool for_node;                        /* the caller will not see the answer, so its token is not passed on */
     uint64_t wait_ms;                     /* 0: as the request says, or the usual time */
     const char *parameter, *value;        /* replaces one of the query; or NULL */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/embedded.h"
 
 extern const struct pr_embedded *const sched_page_files[], *const sched_deliverability_files[];
 
@@ -17,7 +18,7 @@ static const char *type_of(const char *name)
     return "text/javascript; charset=utf-8";
 }
 
-void sched_page_each(void (*each)(void *data, const struct page_file *f), void *data)
+static const struct pr_embedded *file_at(struct pr_slice wanted)
 {
     static const struct {
         const char *path;
@@ -28,17 +29,14 @@ void sched_page_each(void (*each)(void *data, const struct page_file *f), void *
         for (const struct pr_embedded *const *f = folders[i].files; *f != NULL; f++) {
             (void)snprintf(path, sizeof path, "%s%s", folders[i].path,
                            strcmp((*f)->name, "index.html") == 0 ? "" : (*f)->name);
-            each(data, &(struct page_file){path, type_of((*f)->name), *f});
+            if (pr_slice_eq_str(wanted, path))
+                return *f;
         }
+    return NULL;
 }
 
-struct wanted {
-    struct pr_slice path;
-    struct pr_http_response *out;
-};
-
 /* The dashboard loads nothing from other servers. */
-static void serve(void *data, const struct page_file *f)
+void sched_api_page(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     static const struct pr_http_header_line headers[] = {
         {"Content-Security-Policy", "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"},
@@ -46,18 +44,13 @@ static void serve(void *data, const struct page_file *f)
         {"Cross-Origin-Opener-Policy", "same-origin"},
         {NULL, NULL},
     };
-    const struct wanted *w = data;
-    if (!pr_slice_eq_str(w->path, f->path))
-        return;
-    w->out->content_type = f->type;
-    w->out->headers = headers;
-    pr_buf_append(&w->out->body, f->content->bytes, f->content->len);
-}
-
-void sched_api_page(void *data, const struct pr_http_request *req, struct pr_http_response *out)
-{
+    const struct pr_embedded *f = file_at(pr_http_path(req));
     (void)data;
-    sched_page_each(serve, &(struct wanted){pr_http_path(req), out});
-    if (out->content_type == NULL)
+    if (f == NULL) {
         pr_http_error(out, 404, "not_found", "no such path");
+        return;
+    }
+    out->content_type = type_of(f->name);
+    out->headers = headers;
+    pr_buf_append(&out->body, f->bytes, f->len);
 }

@@ -48,7 +48,6 @@ bool sched_api_can_read(struct node *n, uint32_t shard)
     return votes || !sched_node_has_places(n);
 }
 
-/* Release 0.4 takes the name from the message. */
 void sched_api_not_leader(struct pr_slice leader, struct pr_http_response *out)
 {
     out->status = 421;

@@ -4,6 +4,7 @@
  * tombstone (scheduler/removal/README.md). */
 #include <stdio.h>
 
+#include "common/base/assert.h"
 #include "common/base/json.h"
 #include "common/base/scan.h"
 #include "common/conf/suppression.h"
@@ -36,12 +37,9 @@ struct deletion {
     struct customer_fault fault;
 };
 
-static bool read_flag(const struct pr_http_request *req, const char *name, bool *ret, struct customer_fault *f)
+static bool is_set(const struct pr_http_request *req, const char *name)
 {
-    const char *text = pr_http_query(req, name);
-    *ret = text != NULL && strcmp(text, "true") == 0;
-    return text == NULL || *ret || strcmp(text, "false") == 0 ||
-           sched_customer_refuse(f, CUSTOMER_BAD("", name), "it must be true or false");
+    return pr_slice_eq_str(pr_slice_str(pr_http_query(req, name)), "true");
 }
 
 static bool read_request(struct deletion *d, const struct pr_http_request *req)
@@ -54,10 +52,10 @@ static bool read_request(struct deletion *d, const struct pr_http_request *req)
     d->mail = REMOVAL_BOUNCE;
     if (d->names_mail)
         d->mail = (enum removal_mail)pr_name_index(pr_slice_str(mail), pr_removal_mail_names, REMOVAL_MAIL_NR);
-    if (d->mail == REMOVAL_MAIL_NR)
-        return sched_customer_refuse(&d->fault, CUSTOMER_BAD("", "mail"), "it must be delete, bounce or deliver");
-    return read_flag(req, "cascade", &d->cascade, &d->fault) && read_flag(req, "dry_run", &d->dry_run, &d->fault) &&
-           sched_request_if_match(pr_http_header(req, "If-Match"), &d->revision, &d->fault);
+    pr_assert(d->mail < REMOVAL_MAIL_NR);
+    d->cascade = is_set(req, "cascade");
+    d->dry_run = is_set(req, "dry_run");
+    return sched_request_if_match(pr_http_header(req, "If-Match"), &d->revision, &d->fault);
 }
 
 static int collect(struct deletion *d)

@@ -7,7 +7,7 @@
 #include "scheduler/api/customers/names.h"
 #include "scheduler/api/customers/reply.h"
 
-enum { LIMIT_USUAL = 100, LIMIT_MAX = 1000 };
+enum { LIMIT_USUAL = 100 };
 
 struct listing {
     struct cust_query query; /* its limit is the room that is left */
@@ -29,10 +29,7 @@ static bool read_word(const struct pr_http_request *req, const char *name, struc
 static bool read_query(const struct pr_http_request *req, struct listing *l, struct customer_fault *f)
 {
     struct pr_slice cursor = pr_slice_str(pr_http_query(req, "cursor"));
-    const char *limit = pr_http_query(req, "limit");
-    uint32_t n = LIMIT_USUAL;
-    if (limit != NULL && (pr_parse_u32(pr_slice_str(limit), LIMIT_MAX, &n) != 0 || n == 0))
-        return sched_customer_refuse(f, CUSTOMER_BAD("", "limit"), "it must be a number from 1 to %d", LIMIT_MAX);
+    uint32_t n = sched_api_number(req, "limit", LIMIT_USUAL);
     l->query.limit = l->query.kind == CUST_TEMPLATE ? PR_MIN(n, (uint32_t)TEMPLATES_PER_PAGE) : n;
     if (pr_slice_starts(cursor, PR_SLICE_LIT("s")) && cursor.len <= 1 + CUST_NAME_MAX) {
         l->query.after = pr_slice_from(cursor, 1);
@@ -43,8 +40,6 @@ static bool read_query(const struct pr_http_request *req, struct listing *l, str
                                      "it must be the `next` value of an earlier response");
     }
     l->state = pr_slice_str(pr_http_query(req, "state"));
-    if (pr_http_query(req, "state") != NULL && !pr_has_word(PR_SLICE_LIT("active suspended deleted"), l->state))
-        return sched_customer_refuse(f, CUSTOMER_BAD("", "state"), "it must be active, suspended or deleted");
     return read_word(req, "tenant", &l->query.tenant, f) && read_word(req, "prefix", &l->prefix, f) &&
            read_word(req, "applied_by", &l->applied_by, f);
 }

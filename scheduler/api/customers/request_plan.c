@@ -69,7 +69,7 @@ static bool refuse_existing(struct customer_request *q, const struct request_ite
     enum cust_kind kind = item->named.kind;
     const char *title = sched_customer_title(&item->before, &q->arena);
     return CONFLICT(q, item, "exists", name_field(item),
-                    "%s %s already exists. If an earlier attempt got no response, repeat it as PUT /api/v1/%s/%s%s",
+                    "%s %s already exists. If an earlier attempt got no response, repeat it as PUT /api/v2/%s/%s%s",
                     pr_cust_kind_names[kind], title, sched_customer_plurals[kind], title,
                     kind == CUST_DOMAIN || kind == CUST_TEMPLATE
                         ? ""

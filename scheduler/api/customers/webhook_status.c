@@ -68,11 +68,11 @@ static bool read_part(struct pr_slice in, struct fanout_status *ret, struct pr_b
     struct pr_slice error, events;
     if (pr_get_le64(&in, &ret->success.ms) != 0 || pr_get_le64(&in, &ret->failure.ms) != 0 ||
         pr_get_le64(&in, &ret->behind_since.ms) != 0 || pr_get_le64(&in, &ret->dropped_at.ms) != 0 ||
-        pr_get_le64(&in, &ret->dropped) != 0 || pr_get_len16(&in, &error) != 0)
+        pr_get_le64(&in, &ret->dropped) != 0 || pr_get_len16(&in, &error) != 0 ||
+        pr_get_le64(&in, &ret->set_aside) != 0 || pr_get_len32(&in, &events) != 0)
         return false;
     (void)snprintf(ret->error, sizeof ret->error, "%.*s", PR_SLICE_ARG(error));
-    ret->set_aside = 0; /* 0.3.0 ends here */
-    if (pr_get_le64(&in, &ret->set_aside) == 0 && pr_get_len32(&in, &events) == 0 && events.len > 0)
+    if (events.len > 0)
         pr_json(listed, J_RAW(NULL, events));
     return true;
 }

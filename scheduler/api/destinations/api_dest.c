@@ -58,7 +58,7 @@ struct view {
     struct silences silences;
     struct suspensions suspensions, limits;
     uint64_t now_ms;
-    bool no_deliverer, v2;
+    bool no_deliverer;
     bool for_wait; /* see sched_api_wait_destinations */
     bool on_hold; /* operators hold messages, which no destination counts */
     const struct largest *chosen; /* only their mail is read; NULL: that of all */
@@ -555,12 +555,11 @@ static void write_destination(const struct view *v, const struct destination *d,
     const struct pr_conf_provider *provider = pr_config_provider(v->config, pr_slice_str(d->name));
     if (provider != NULL)
         pr_json(b, J_STR("provider", provider->name));
-    sched_dest_paths_write(&v->sources, v->v2, b);
+    sched_dest_paths_write(&v->sources, b);
     sched_dest_replies_write(r, all, b);
     if (all)
         write_silences(v, pr_slice_str(d->name), b);
-    if (v->v2)
-        write_pauses(v, d->name, b);
+    write_pauses(v, d->name, b);
     write_why(v, d, s, r, b);
     pr_json(b, J_CLOSE_OBJECT);
     pr_free(r);
@@ -604,13 +603,9 @@ void sched_api_destinations(void *data, const struct pr_http_request *req, struc
 {
     struct view v;
     struct largest chosen = {.hashes = NULL};
-    const char *text = pr_http_query(req, "top"), *names = pr_http_query(req, "names"), *cursor = pr_http_query(req, "cursor");
-    uint64_t top = UINT64_MAX;
+    const char *names = pr_http_query(req, "names"), *cursor = pr_http_query(req, "cursor");
+    uint64_t top = pr_http_query(req, "top") == NULL ? UINT64_MAX : sched_api_number(req, "top", 0);
     int rc = 0;
-    if (text != NULL && pr_parse_u64(pr_slice_str(text), UINT32_MAX, &top) != 0) {
-        pr_http_error(out, 400, "bad_query", "top is a number");
-        return;
-    }
     bool some = names != NULL || (cursor == NULL && sched_largest_pays(data, top));
     if (names != NULL)
         choose_named(data, names, &chosen);
@@ -720,8 +715,6 @@ void sched_api_destination(void *data, const struct pr_http_request *req, struct
         sched_largest_add(&chosen, pr_buf_slice(&resolved));
     sched_largest_add(&chosen, name);
     int rc = view_open(&v, data, pr_http_query(req, "sources"), &chosen);
-    /* Members ask each other in version 1. */
-    v.v2 = pr_slice_starts(pr_http_path(req), PR_SLICE_LIT(API_V2)) || sched_forward_hop(req) != PR_HTTP_DIRECT;
     struct replies *r = pr_new(struct replies);
     if (by == RESOLVED_SITE && !is_relay_in_use(&v, name, pr_buf_slice(&resolved)))
         name = pr_buf_slice(&resolved);

@@ -213,13 +213,8 @@ void sched_api_shape(void *data, const struct pr_http_request *req, struct pr_ht
 {
     struct shapes x = {.node = data, .complete = true};
     struct largest_mail largest = {.n = 0};
-    const char *by = pr_http_query(req, "by"), *top_text = pr_http_query(req, "top");
-    uint64_t top = 20;
-    if ((top_text != NULL && pr_parse_u64(pr_slice_str(top_text), 100000, &top) != 0) ||
-        (by != NULL && strcmp(by, "domain") != 0 && strcmp(by, "destination") != 0)) {
-        pr_http_error(out, 400, "bad_query", "top must be a number, and by must be domain or destination");
-        return;
-    }
+    const char *by = pr_http_query(req, "by");
+    uint64_t top = sched_api_number(req, "top", 20);
     struct pr_config *config = sched_node_config(x.node);
     x.routes = by != NULL && strcmp(by, "destination") == 0 ? config : NULL;
     if (x.routes != NULL)

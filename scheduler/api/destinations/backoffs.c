@@ -1,4 +1,4 @@
-/* Each request is the deletion of a row that is never stored, so a leader of 0.4.0 commits it without any effect. */
+/* Each request is the deletion of a row that is never stored. */
 #include "scheduler/api/destinations/backoffs.h"
 
 #include "common/base/alloc.h"

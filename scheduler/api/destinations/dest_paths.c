@@ -91,7 +91,7 @@ static int by_rank(const void *a, const void *b)
     return strcmp(x->pool.ptr, y->pool.ptr);
 }
 
-static void write_path(const struct gate_path_info *p, bool v2, struct pr_buf *out)
+static void write_path(const struct gate_path_info *p, struct pr_buf *out)
 {
     const struct gate_learned *l = p->learned, *first = main_limit(p);
     pr_json(out, J_OPEN_OBJECT(NULL), J_SLICE("source", p->pool), J_UINT("connections", p->open),
@@ -104,24 +104,22 @@ static void write_path(const struct gate_path_info *p, bool v2, struct pr_buf *o
     if (first != NULL)
         pr_json(out, J_OBJECT("evidence", J_SLICE("text", first->evidence), J_UINT("at_ms", first->evidence_ms),
                               J_UINT("refusals", p->refusals)));
-    if (v2) {
-        pr_json(out, J_OPEN_OBJECT("evidence_by_limit"));
-        for (size_t i = 0; i < GATE_LESSON_NR; i++)
-            if (l[i].level != 0)
-                pr_json(out, J_OBJECT(sched_lesson_names[i], J_SLICE("text", l[i].evidence),
-                                      J_UINT("at_ms", l[i].evidence_ms), J_UINT("next_probe_ms", l[i].probe_ms)));
-        pr_json(out, J_CLOSE_OBJECT, J_OPEN_ARRAY("group_rates"));
-        for (size_t i = GATE_LESSON_NR; i < GATE_LESSONS; i++)
-            if (l[i].level != 0)
-                pr_json(out, J_OBJECT(NULL, J_STR("group", l[i].group), J_UINT("per_hour", l[i].level),
-                                      J_SLICE("text", l[i].evidence), J_UINT("at_ms", l[i].evidence_ms),
-                                      J_UINT("next_probe_ms", l[i].probe_ms)));
-        pr_json(out, J_CLOSE_ARRAY);
-    }
+    pr_json(out, J_OPEN_OBJECT("evidence_by_limit"));
+    for (size_t i = 0; i < GATE_LESSON_NR; i++)
+        if (l[i].level != 0)
+            pr_json(out, J_OBJECT(sched_lesson_names[i], J_SLICE("text", l[i].evidence),
+                                  J_UINT("at_ms", l[i].evidence_ms), J_UINT("next_probe_ms", l[i].probe_ms)));
+    pr_json(out, J_CLOSE_OBJECT, J_OPEN_ARRAY("group_rates"));
+    for (size_t i = GATE_LESSON_NR; i < GATE_LESSONS; i++)
+        if (l[i].level != 0)
+            pr_json(out, J_OBJECT(NULL, J_STR("group", l[i].group), J_UINT("per_hour", l[i].level),
+                                  J_SLICE("text", l[i].evidence), J_UINT("at_ms", l[i].evidence_ms),
+                                  J_UINT("next_probe_ms", l[i].probe_ms)));
+    pr_json(out, J_CLOSE_ARRAY);
     pr_json(out, J_CLOSE_OBJECT);
 }
 
-void sched_dest_paths_write(const struct dest_paths *l, bool v2, struct pr_buf *out)
+void sched_dest_paths_write(const struct dest_paths *l, struct pr_buf *out)
 {
     if (l->n == 0)
         return;
@@ -132,7 +130,7 @@ void sched_dest_paths_write(const struct dest_paths *l, bool v2, struct pr_buf *
     qsort(all, n, sizeof *all, by_rank);
     pr_json(out, J_OPEN_ARRAY("sources"));
     for (size_t i = 0; i < n; i++)
-        write_path(&all[i], v2, out);
+        write_path(&all[i], out);
     pr_json(out, J_CLOSE_ARRAY);
     pr_free(all);
 }

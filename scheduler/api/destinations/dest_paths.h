@@ -21,6 +21,6 @@ const struct gate_path_info *sched_dest_paths_add(struct dest_paths *l, struct p
  * only if no path sends. NULL: there are no paths. */
 const struct gate_path_info *sched_dest_paths_typical(const struct dest_paths *l, unsigned *ret_alike);
 /* Writes the field "sources": back-offs first, then by learned connections, the fewest first. */
-void sched_dest_paths_write(const struct dest_paths *l, bool v2, struct pr_buf *out);
+void sched_dest_paths_write(const struct dest_paths *l, struct pr_buf *out);
 
 #endif

@@ -14,7 +14,7 @@
 #include "scheduler/erasure/progress.h"
 #include "scheduler/storage/queue/customer_read.h"
 
-enum { LIMIT = 100, LIMIT_MAX = 10000, TENANT_MAX = 64, COMMIT_MS = 10000 };
+enum { LIMIT = 100, TENANT_MAX = 64, COMMIT_MS = 10000 };
 
 static void mask_audit(void *data, struct match *m) { sched_audit_mask(((struct node *)data)->audit, m); }
 
@@ -132,9 +132,7 @@ void sched_api_erasure(void *data, const struct pr_http_request *req, struct pr_
 void sched_api_erasures(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct listing l = {.before = pr_slice_str(pr_http_query(req, "cursor"))};
-    uint32_t limit = LIMIT;
-    if (!sched_api_number(req, "limit", LIMIT_MAX, &limit, "bad_limit", out))
-        return;
+    uint32_t limit = sched_api_number(req, "limit", LIMIT);
     int rc = find(data, req, &l);
     if (rc == 0) {
         struct pr_slice next = l.n > limit ? sched_erasure_id(l.names[limit - 1]) : PR_SLICE_LIT("");

@@ -9,7 +9,7 @@
 #include "scheduler/events/event_json.h"
 #include "scheduler/events/position.h"
 
-enum { LIMIT = 1000, LIMIT_MAX = 10000, SCAN_MAX = 50000 /* events of a shard for one request */ };
+enum { LIMIT = 1000, SCAN_MAX = 50000 /* events of a shard for one request */ };
 enum { SHARE_MIN = 100, SHARES = 4 }; /* many shards together offer only so many times the limit */
 
 struct wish {
@@ -171,9 +171,9 @@ static bool read_position(const struct pr_http_request *req, struct wish *w, str
     const char *text = pr_http_query(req, "position"), *since = pr_http_query(req, "since_s");
     struct pr_slice position = pr_slice_str(text == NULL ? "oldest" : text);
     uint32_t end = w->node->replicas.end;
-    uint64_t ago_s = 0;
-    if (since != NULL && (text != NULL || pr_parse_u64(pr_slice_str(since), UINT32_MAX, &ago_s) != 0)) {
-        pr_http_error(out, 400, "invalid", "since_s must be a number of seconds, and excludes position");
+    uint64_t ago_s = sched_api_number(req, "since_s", 0);
+    if (since != NULL && text != NULL) {
+        pr_http_error(out, 400, "invalid", "since_s excludes position");
         return false;
     }
     w->now = pr_slice_eq_str(position, "now");
@@ -193,7 +193,8 @@ static bool read_filter(const struct pr_http_request *req, struct wish *w, struc
 {
     w->explain = pr_slice_eq_str(pr_slice_str(pr_http_query(req, "explain")), "true");
     w->in_order = pr_slice_eq_str(pr_slice_str(pr_http_query(req, "in_order")), "true");
-    return sched_api_number(req, "limit", LIMIT_MAX, &w->limit, "invalid", out) && sched_log_filter_read(&w->node->replicas, req, "invalid", &w->filter, out);
+    w->limit = sched_api_number(req, "limit", w->limit);
+    return sched_log_filter_read(&w->node->replicas, req, "invalid", &w->filter, out);
 }
 
 bool sched_api_has_log(struct node *n, struct pr_http_response *out)

@@ -14,7 +14,7 @@
 #include "scheduler/events/position.h"
 
 enum {
-    LIMIT = 200, LIMIT_MAX = 1000,
+    LIMIT = 200,
     WINDOW = 2048,      /* events of one shard that are read together */
     SCAN_MAX = 200000,  /* and in one request */
     ROW_COST = 200,     /* as so many counts the search for an outcome */
@@ -300,19 +300,22 @@ static void serve(struct node *n, const struct mail_search *mail, const struct p
     struct wanted w = {
         .node = n,
         .from = {.n = n->replicas.end},
-        .limit = LIMIT,
-        .scan = SCAN_MAX,
+        .limit = sched_api_number(req, "limit", LIMIT),
+        .scan = sched_api_number(req, "scan", SCAN_MAX),
+        .since_s = sched_api_number(req, "since_s", 0),
         .mail = mail,
     };
     if (w.from.n == 0) {
         sched_api_error_reply(out, PR_EUNAVAIL);
         return;
     }
-    if (!sched_log_filter_read(&n->replicas, req, "bad_query", &w.filter, out) || !sched_api_number(req, "limit", LIMIT_MAX, &w.limit, "bad_query", out) ||
-        !sched_api_number(req, "scan", SCAN_MAX, &w.scan, "bad_query", out) ||
-        !sched_api_number(req, "since_s", UINT32_MAX, &w.since_s, "bad_query", out) ||
+    if (!sched_log_filter_read(&n->replicas, req, "bad_query", &w.filter, out) ||
         (id.len > 0 && sched_api_parse_id(n, id, &w.shard, &w.filter.msg_id, out) != 0))
         return;
+    if (w.since_s == 0 && pr_http_query(req, "since_s") != NULL) {
+        pr_http_error(out, 400, "bad_query", "since_s must be at least 1");
+        return;
+    }
     if (w.filter.msg_id == 0 && !w.filter.any) {
         pr_http_error(out, 400, "bad_query", "say what to look for, such as recipient, message_id, campaign, provider or id");
         return;

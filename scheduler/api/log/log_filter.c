@@ -48,25 +48,17 @@ static bool read_list(struct reading *r, const char *name, const char *plural, c
     return false;
 }
 
-static bool read_time(struct reading *r, const char *name, uint64_t *ret_ms)
+/* 0: it is not given. */
+static uint64_t time_ms_of(struct reading *r, const char *name)
 {
-    struct pr_slice text = text_of(r, name);
-    uint64_t s = 0;
-    if (text.len > 0 && pr_parse_u64(text, UINT32_MAX, &s) != 0) {
-        pr_http_error(r->out, 400, r->code, "%s is a Unix time in seconds", name);
-        return false;
-    }
-    *ret_ms = text.len > 0 && s == 0 ? 1 : s * 1000;
-    return true;
+    return text_of(r, name).len == 0 ? 0 : PR_MAX(sched_api_number(r->req, name, 0) * UINT64_C(1000), UINT64_C(1));
 }
 
 bool sched_log_filter_read(struct replicas *shards, const struct pr_http_request *req, const char *code,
                            struct log_filter *ret, struct pr_http_response *out)
 {
-    static const char *const truths[] = {"true", "false"};
     *ret = (struct log_filter){.tenant = sched_tenant_asked(req)};
     struct reading r = {req, code, out, ret->tenant.len > 0};
-    unsigned counted = 0;
     ret->recipient = text_of(&r, "recipient");
     ret->domain = text_of(&r, "domain");
     ret->sender = text_of(&r, "sender");
@@ -80,9 +72,9 @@ bool sched_log_filter_read(struct replicas *shards, const struct pr_http_request
     bool good = read_list(&r, "event", "kinds of events", pr_mail_event_names, MAIL_EVENT_NR, &ret->kinds) &&
                 read_list(&r, "class", "classes", pr_mail_class_names, MAIL_CLASS_NR, &ret->classes) &&
                 read_list(&r, "failure", "classes of failures", pr_failure_names, PR_FAILURE_NR, &ret->failures) &&
-                read_list(&r, "without", "values of without", optional, PR_ARRAY_LEN(optional), &ret->without) &&
-                read_list(&r, "counted", "values of counted", truths, PR_ARRAY_LEN(truths), &counted) &&
-                read_time(&r, "from", &ret->from_ms) && read_time(&r, "to", &ret->to_ms);
+                read_list(&r, "without", "values of without", optional, PR_ARRAY_LEN(optional), &ret->without);
+    ret->from_ms = time_ms_of(&r, "from");
+    ret->to_ms = time_ms_of(&r, "to");
     if (ret->kinds == 0 && (ret->pattern.len > 0 || ret->failures != 0))
         ret->kinds = 1U << MAIL_EVENT_DEFERRED | 1U << MAIL_EVENT_BOUNCED | 1U << MAIL_EVENT_BOUNCED_LATER |
                      1U << MAIL_EVENT_EXPIRED;
@@ -91,7 +83,7 @@ bool sched_log_filter_read(struct replicas *shards, const struct pr_http_request
         pr_tombstone_read(sched_shard_stage(shards->of[0]), ROW_FORMER, ret->tenant, &former))
         ret->from_ms = PR_MAX(ret->from_ms, former.step_ms + (uint64_t)sched_shard_ahead_ms(shards->of[0]));
     ret->since_ms = sched_tenure_start_ms(shards, sched_api_tenant(req));
-    ret->counted = counted == 1;
+    ret->counted = pr_slice_eq_str(text_of(&r, "counted"), "true");
     ret->by_tenant = sched_api_tenant(req).len > 0;
     ret->any = r.any;
     return good;

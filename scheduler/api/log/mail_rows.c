@@ -45,10 +45,6 @@ bool sched_mail_search_read(struct node *n, const struct pr_http_request *req, s
     sched_api_caller_fini(&c);
     if (!pr_mail_suppression_address_valid(pr_slice_str(pr_http_query(req, "recipient"))))
         pr_http_error(out, 400, "bad_query", "recipient must be an address like ann@example.com");
-    else if (ret->outcome.len > 0 && pr_name_index(ret->outcome, names, NR) == NR)
-        pr_http_error(out, 400, "bad_query",
-                      "outcome must be queued, held, refused, suppressed, deleted, expired, "
-                      "filtered, delivered, bounced or complained");
     else
         return true;
     return false;

@@ -12,11 +12,7 @@ static json_int_t mail_of(const json_t *d)
            pr_tree_number(d, "held") + pr_tree_number(d, "suspended");
 }
 
-/* Nodes of 0.3.0 do not say so. */
-static bool is_idle(const json_t *d)
-{
-    return json_object_get(d, "idle") == NULL ? mail_of(d) == 0 : pr_tree_flag(d, "idle");
-}
+static bool is_idle(const json_t *d) { return pr_tree_flag(d, "idle"); }
 
 /* The node that keeps the limits knows the reason best, unless it sees none of the mail. */
 static bool explains_better(const json_t *part, const json_t *into)

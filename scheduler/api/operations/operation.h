@@ -31,8 +31,7 @@ struct api_param {
     const char *words;           /* the texts that it may be, with blanks between them; NULL: any */
     uint32_t least, most, usual; /* of a number */
     bool required;
-    bool limits_rows;      /* of the merged list */
-    const char *component; /* its name in OpenAPI's components, if a release has given it one */
+    bool limits_rows; /* of the merged list */
 };
 
 struct survey;
@@ -44,7 +43,6 @@ struct api_operation {
     bool self_service;              /* likewise, if customers.self_service is on */
     bool content;                   /* it shows the content of messages */
     bool early;                     /* it can be answered before the queue is open */
-    bool lax;                       /* version 1 ignores unknown parameters */
     bool steps;                     /* a change that goes to all nodes at once if its body has a cursor */
     bool complete;                  /* the answer of version 1 is not limited to the node's shards */
     bool one_node;                  /* in version 1, and with ?node=, its scope is API_NODE */
@@ -54,7 +52,6 @@ struct api_operation {
     /* Names in schemas.json, or media types. "200=Plan|Tenant 201=Tenant 204=" has several answers. NULL: any object.
      */
     const char *takes, *gives;
-    const char *merged; /* what version 2 gives, if that differs */
 };
 
 #define API_PARAMS_EACH(p, op) for (const struct api_param *p = (op)->params; (p) != NULL && (p)->name != NULL; (p)++)

@@ -59,7 +59,8 @@ void sched_survey_note(struct survey *s, struct survey_node *node, const struct 
     node->failed = !reached || (a->status / 100 != 2 && a->status != 421 && (a->status != 404 || !may_lack));
     node->shards = a->shards;
     s->end = PR_MAX(s->end, PR_MIN(a->n_shards, (unsigned)PR_BITS_MAX));
-    for (uint32_t i = 0; a->n_shards == 0 && s->op->early && node->id != 0 && i < s->end; i++) /* 0.3.0 does not say */
+    /* An answer that is not about shards names none. */
+    for (uint32_t i = 0; a->n_shards == 0 && s->op->early && node->id != 0 && i < s->end; i++)
         if (s->leaders[i] == node->id)
             pr_bits_add(&node->shards, i);
     if (!node->failed)

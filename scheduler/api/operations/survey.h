@@ -1,8 +1,6 @@
-/* survey.h - answers a request to version 2 for the whole cluster. The nodes are asked in version 1, which those of
- * earlier releases know too.
+/* survey.h - answers a request to version 2 for the whole cluster, from the nodes' answers in version 1.
  *
- * A scheduler runs it, or the command if the schedulers cannot. Thread: any. Errors: none; what is missing is named in
- * the answer. */
+ * Thread: any. Errors: none; what is missing is named in the answer. */
 #ifndef PR_SCHEDULER_API_SURVEY_H
 #define PR_SCHEDULER_API_SURVEY_H
 

@@ -35,14 +35,13 @@
 #define OF_STATS ONLY("tenant"), ONLY("provider"), ONLY("campaign"), ONLY("source"), TIMES
 #define OF_CUSTOMERS PARAMS(CUSTOMER_PAGE)
 #define CUSTOMER_PAGE \
-    TEXT("tenant", "Tenant name", .component = "of_tenant"), \
-    TEXT("prefix", "Prefix of the name, or of a credential's ID", .component = "prefix"), \
-    TEXT("applied_by", "Only objects of this set. A page may then be empty and still have a `next`", \
-         .component = "applied_by"), \
-    TEXT("cursor", "`next` of the previous page", .component = "page_cursor"), \
-    NUMBER("limit", 1, 1000, "Maximum number of results", .usual = 100, .component = "page_limit")
+    TEXT("tenant", "Tenant name"), \
+    TEXT("prefix", "Prefix of the name, or of a credential's ID"), \
+    TEXT("applied_by", "Only objects of this set. A page may then be empty and still have a `next`"), \
+    TEXT("cursor", "`next` of the previous page"), \
+    NUMBER("limit", 1, 1000, "Maximum number of results", .usual = 100)
 #define IF_MATCH \
-    {.name = "If-Match", .type = API_HEADER, .component = "if_match", \
+    {.name = "If-Match", .type = API_HEADER, \
      .help = "Required ETag, or `*` if the object must exist; otherwise 412"}
 #define DELETION \
     IF_MATCH, BOOLEAN("dry_run", "Only report what would change"), TEXT("reason", "Recorded in the audit log")
@@ -56,7 +55,7 @@
 
 /* ---- the queue ---- */
 OP("getStatus", "GET", "status", sched_api_status, VIEWER, SHARDS, "Health, queue size, shards and connected processes",
-   .early = true, .lax = true, .merge = &sched_merge_status, .gives = "Status", .merged = "ClusterStatus")
+   .early = true, .merge = &sched_merge_status, .gives = "ClusterStatus")
 OP("getFlow", "GET", "flow", sched_api_flow, VIEWER, SHARDS, "Throughput of the last hour, in steps of ten seconds",
    .early = true, .merge = &sched_merge_flow, .gives = "Flow",
    PARAMS(TEXT("fine", "Any value: five minutes in steps of one second")))
@@ -67,12 +66,12 @@ OP("listMessages", "GET", "messages", sched_api_messages, VIEWER, SHARDS, "List 
           NUMBER("older_than_s", 0, UINT32_MAX, "Minimum age in seconds")))
 OP("getMessage", "GET", "messages/*", sched_api_message, VIEWER, OWNER,
    "Show a message; a 404 says how it left the queue",
-   .tenants = true, .lax = true, .gives = "Message", PARAMS(QUEUE_ID))
+   .tenants = true, .gives = "Message", PARAMS(QUEUE_ID))
 OP("getMessageContent", "GET", "messages/*/content", sched_api_content, VIEWER, OWNER, "Download a message; audited",
-   .tenants = true, .content = true, .lax = true, .gives = "message/rfc822", PARAMS(QUEUE_ID))
+   .tenants = true, .content = true, .gives = "message/rfc822", PARAMS(QUEUE_ID))
 OP("traceMessage", "GET", "messages/*/trace", sched_api_trace, VIEWER, SHARDS,
    "Recent history of a message, also after delivery",
-   .tenants = true, .lax = true, .merge = &sched_merge_trace, .gives = "Trace",
+   .tenants = true, .merge = &sched_merge_trace, .gives = "Trace",
    PARAMS(PATH("id", "Queue ID, the id in our Received field, or the Message-ID")))
 OP("searchHistory", "GET", "history", sched_api_history, VIEWER, SHARDS,
    "Find recent messages, also after delivery; newest first",
@@ -81,9 +80,9 @@ OP("searchHistory", "GET", "history", sched_api_history, VIEWER, SHARDS,
           TEXT("all", "Any value: up to 100,000 results")))
 OP("actOnMessages", "POST", "actions", sched_api_actions, OPERATOR, SHARDS,
    "Retry, hold, release, delete, bounce, redirect or requeue messages",
-   .tenants = true, .lax = true, .steps = true, .merge = &sched_merge_actions, .takes = "Action", .gives = "Outcome")
+   .tenants = true, .steps = true, .merge = &sched_merge_actions, .takes = "Action", .gives = "Outcome")
 OP("flushQueue", "POST", "flush", sched_api_flush, OPERATOR, SHARDS, "Retry deferred mail now",
-   .lax = true, .merge = &sched_merge_counts, .takes = "Flush", .gives = "Flushed")
+   .merge = &sched_merge_counts, .takes = "Flush", .gives = "Flushed")
 OP("getWait", "GET", "wait", sched_api_wait, VIEWER, ANY,
    "Why a message, campaign or destination waits, until when, and the cure",
    .tenants = true, .gives = "Wait",
@@ -102,45 +101,44 @@ OP("getShape", "GET", "shape", sched_api_shape, VIEWER, SHARDS, "Count messages 
 /* ---- destinations and limits ---- */
 OP("listDestinations", "GET", "destinations", sched_api_destinations, VIEWER, SHARDS,
    "List destinations and why their mail waits; busiest first",
-   .merge = &sched_merge_destinations, .walk = sched_walk_destinations, .gives = "DestinationList",
-   .merged = "Destinations",
+   .merge = &sched_merge_destinations, .walk = sched_walk_destinations, .gives = "Destinations",
    PARAMS(ROWS("top", 10000, 1000), TEXT("names", "Only these, separated by commas"),
           TEXT("cursor", "Page through all in order of name: empty at first, then `next`")))
 OP("getDestination", "GET", "destinations/*", sched_api_destination, VIEWER, SHARDS,
    "Show a destination with its sources and latest replies",
-   .lax = true, .merge = &sched_merge_destination, .gives = "Destination",
+   .merge = &sched_merge_destination, .gives = "Destination",
    PARAMS(PATH("name", "Destination, as listed"), TEXT("sources", "Only mail from these sources, separated by commas")))
 OP("listSources", "GET", "sources", sched_api_sources, VIEWER, SHARDS,
    "List source addresses, their deliverers and warm-up budgets",
-   .merge = &sched_merge_sources, .gives = "SourceList", .merged = "Sources")
+   .merge = &sched_merge_sources, .gives = "Sources")
 OP("listSuspensions", "GET", "suspensions", sched_api_suspensions, VIEWER, SHARDS, "List suspensions",
    .complete = true, .merge = &sched_merge_suspensions, .walk = sched_walk_limits, .gives = "Suspensions")
 OP("changeSuspension", "POST", "suspensions", sched_api_suspend, OPERATOR, SHARDS,
    "Suspend or resume a destination, source, tenant, provider or campaign",
-   .lax = true, .complete = true, .merge = &sched_merge_change, .walk = sched_walk_change, .takes = "SuspensionChange",
+   .complete = true, .merge = &sched_merge_change, .walk = sched_walk_change, .takes = "SuspensionChange",
    .gives = "Changed")
 OP("listOverrides", "GET", "overrides", sched_api_overrides, VIEWER, SHARDS, "List temporary limits",
    .complete = true, .merge = &sched_merge_overrides, .walk = sched_walk_limits, .gives = "Overrides")
 OP("changeOverride", "POST", "overrides", sched_api_override, OPERATOR, SHARDS,
    "Set or unset temporary limits of a destination or provider",
-   .lax = true, .complete = true, .merge = &sched_merge_change, .walk = sched_walk_change, .takes = "OverrideChange",
+   .complete = true, .merge = &sched_merge_change, .walk = sched_walk_change, .takes = "OverrideChange",
    .gives = "Changed")
 OP("listBackoffs", "GET", "silences", sched_api_silences, VIEWER, SHARDS,
    "List the back-offs that receivers' replies have caused",
    .merge = &sched_merge_silences, .gives = "Silences", PARAMS(TEXT("destination", "Destination, as listed")))
 OP("clearBackoffs", "POST", "silences", sched_api_silence_forget, OPERATOR, SHARDS, "End back-offs of a destination",
-   .lax = true, .merge = &sched_merge_counts, .walk = sched_walk_change, .takes = "SilenceChange", .gives = "Changed")
+   .merge = &sched_merge_counts, .walk = sched_walk_change, .takes = "SilenceChange", .gives = "Changed")
 OP("listRates", "GET", "rates", sched_api_rates, VIEWER, SHARDS, "List the clients closest to an ingress rate limit",
    .merge = &sched_merge_rates, .gives = "Rates",
    PARAMS(ROWS("top", 100000, 20), TEXT("limit", "Name of a limit"),
           TEXT("by", "What it is counted by; requires `limit`")))
 OP("resetRate", "POST", "rates", sched_api_rates_reset, OPERATOR, SHARDS, "Reset the counter of a rate limit",
-   .lax = true, .merge = &sched_merge_counts, .takes = "RateReset", .gives = "RateWasReset")
+   .merge = &sched_merge_counts, .takes = "RateReset", .gives = "RateWasReset")
 OP("listCache", "GET", "notes", sched_api_notes, VIEWER, SHARDS, "List the shared cache",
    .merge = &sched_merge_notes, .walk = sched_walk_notes, .gives = "Notes",
    PARAMS(TEXT("prefix", "Key prefix, such as `greylist/` or `screen/`"), ROWS("limit", 10000, 100), CURSOR))
 OP("deleteCacheEntry", "POST", "notes", sched_api_note_forget, OPERATOR, SHARDS, "Delete an entry of the shared cache",
-   .lax = true, .merge = &sched_merge_counts, .takes = "NoteDeletion", .gives = "NoteDeleted")
+   .merge = &sched_merge_counts, .takes = "NoteDeletion", .gives = "NoteDeleted")
 OP("listTlsReports", "GET", "tls-reports", sched_api_tls_reports, VIEWER, SHARDS,
    "Sessions counted for TLS reports, by day and domain",
    .merge = &sched_merge_tls_reports, .gives = "TlsReports",
@@ -148,7 +146,7 @@ OP("listTlsReports", "GET", "tls-reports", sched_api_tls_reports, VIEWER, SHARDS
           NUMBER("limit", 1, 100000, "Maximum number of results from each shard", .usual = 100)))
 OP("sendTlsReports", "POST", "tls-reports", sched_api_tls_reports_send, OPERATOR, SHARDS,
    "Send pending TLS reports now",
-   .lax = true, .merge = &sched_merge_counts, .takes = "TlsReportRequest", .gives = "TlsReportsSent")
+   .merge = &sched_merge_counts, .takes = "TlsReportRequest", .gives = "TlsReportsSent")
 OP("listSenderFaults", "GET", "sender-faults", sched_api_faults, VIEWER, ANY,
    "Faults in the last day's messages for which receivers may refuse mail",
    .early = true, .gives = "SenderFaults")
@@ -159,7 +157,7 @@ OP("pollEvents", "GET", "events", sched_api_events, VIEWER, SHARDS,
    .tenants = true, .merge = &sched_merge_events, .walk = sched_walk_events, .gives = "Events",
    PARAMS(TEXT("after", "`next` of the previous answer, or 0 for all; by default from now on")))
 OP("streamEvents", "GET", "events/stream", sched_api_event_stream, VIEWER, ANY, "Message events, as server-sent events",
-   .one_node = true, .tenants = true, .lax = true, .gives = "text/event-stream")
+   .one_node = true, .tenants = true, .gives = "text/event-stream")
 OP("readLog", "GET", "log", sched_api_log, VIEWER, ANY, "Read the event log, oldest first",
    .tenants = true, .early = true, .gives = "Log",
    PARAMS(OF_EVENTS, TEXT("position", "`oldest` (default), `now`, or `position` of the previous answer"),
@@ -184,7 +182,7 @@ OP("listConsumers", "GET", "consumers", sched_api_consumers, VIEWER, SHARDS, "Li
    .complete = true, .merge = &sched_merge_consumers, .gives = "Consumers", PARAMS(INTERNAL("shards")))
 OP("moveConsumer", "POST", "consumers", sched_api_consumer_move, OPERATOR, OWNER,
    "Make a consumer repeat or skip events",
-   .lax = true, .takes = "ConsumerMove", .gives = "ConsumerMoved")
+   .takes = "ConsumerMove", .gives = "ConsumerMoved")
 OP("getStats", "GET", "stats", sched_api_stats, VIEWER, ANY, "Delivery statistics, by default of the last day",
    .tenants = true, .early = true, .gives = "Stats text/csv",
    PARAMS(OF_STATS, ONLY("domain"), ONLY("class"),
@@ -208,7 +206,7 @@ OP("getUsage", "GET", "usage", sched_api_usage, VIEWER, ANY, "Tenants' monthly t
           TEXT("format", "`csv` has the totals of all pages", .words = "json csv"), INTERNAL("shards")))
 OP("addSampleStats", "POST", "stats/samples", sched_api_stats_samples, ADMIN, ANY,
    "Add sample figures; requires `statistics.sample_data`",
-   .early = true, .lax = true, .takes = "Samples", .gives = "SamplesAdded")
+   .early = true, .takes = "Samples", .gives = "SamplesAdded")
 OP("listSuppressions", "GET", "suppressions", sched_api_suppressions, VIEWER, ANY, "List suppressed addresses",
    .tenants = true, .gives = "Suppressions",
    PARAMS(TEXT("address", "Address, in any spelling"), TEXT("contains", "Part of the address"),
@@ -217,7 +215,7 @@ OP("listSuppressions", "GET", "suppressions", sched_api_suppressions, VIEWER, AN
           NUMBER("limit", 1, 10000, "Page size; exceeded if the last address has more entries", .usual = 100), CURSOR))
 OP("changeSuppressions", "POST", "suppressions", sched_api_suppress, OPERATOR, ANY,
    "Add or remove suppressed addresses",
-   .tenants = true, .lax = true, .takes = "SuppressionChange", .gives = "SuppressionsChanged")
+   .tenants = true, .takes = "SuppressionChange", .gives = "SuppressionsChanged")
 OP("createErasure", "POST", "erasures", sched_api_erase, OPERATOR, ANY, "Erase a person's address, in the background",
    .self_service = true, .takes = "ErasureRequest", .gives = "202=Erasure")
 OP("listErasures", "GET", "erasures", sched_api_erasures, VIEWER, ANY, "List erasures, newest first",
@@ -321,11 +319,11 @@ OP("deleteTemplate", "DELETE", "templates/**", sched_api_customers_delete, OPERA
 /* ---- the cluster ---- */
 OP("getCluster", "GET", "cluster", sched_api_cluster, VIEWER, NODES,
    "Members, shards and replicas; 404 without a cluster",
-   .early = true, .lax = true, .merge = &sched_merge_cluster, .gives = "Cluster",
+   .early = true, .merge = &sched_merge_cluster, .gives = "Cluster",
    PARAMS(TEXT("hash", "Any value: add the hash of each replica's rows"),
           TEXT("members", "Any value: omit the shards")))
 OP("changeCluster", "POST", "cluster", sched_api_cluster_edit, ADMIN, OWNER, "Change members or leaders",
-   .early = true, .lax = true, .takes = "ClusterChange", .gives = "ClusterChanged")
+   .early = true, .takes = "ClusterChange", .gives = "ClusterChanged")
 OP("recoverShard", "POST", "recovery", sched_api_recovery, ADMIN, OWNER,
    "Rebuild or abandon a shard that has lost its majority for good",
    .early = true, .takes = "RecoveryOrder", .gives = "Recovery")
@@ -333,20 +331,20 @@ OP("listJoinTokens", "GET", "join", sched_api_join, ADMIN, ANY, "List valid join
    .early = true, .gives = "Joins")
 OP("changeJoinTokens", "POST", "join", sched_api_join_edit, ADMIN, ANY,
    "Add or revoke a join token, or revoke keys; the first token turns a single node into a cluster",
-   .early = true, .lax = true, .takes = "JoinChange", .gives = "JoinToken")
+   .early = true, .takes = "JoinChange", .gives = "JoinToken")
 OP("listMasterKeys", "GET", "master-keys", sched_api_master_keys, OPERATOR, ANY,
    "List the IDs of the keys that encrypt stored secrets",
    .early = true, .gives = "MasterKeys",
    PARAMS(TEXT("count", "Any value: count the secrets and find missing keys; reads all domains and webhooks")))
 OP("changeMasterKeys", "POST", "master-keys", sched_api_master_keys_edit, ADMIN, OWNER,
    "Rotate the master key, or erase an old one",
-   .early = true, .lax = true, .takes = "MasterKeyChange", .gives = "MasterKeyChanged")
+   .early = true, .takes = "MasterKeyChange", .gives = "MasterKeyChanged")
 OP("getConfig", "GET", "config", sched_api_config, OPERATOR, NODES,
    "The configuration in use, and changes that need a restart",
-   .early = true, .lax = true, .merge = &sched_merge_nodes, .gives = "Config", .merged = "Configs")
+   .early = true, .merge = &sched_merge_nodes, .gives = "Configs")
 OP("reloadConfig", "POST", "config", sched_api_config_reload, OPERATOR, NODES,
    "Make schedulers reload their configuration files",
-   .early = true, .lax = true, .merge = &sched_merge_nodes, .takes = "Reason", .gives = "Reload", .merged = "Reloads")
+   .early = true, .merge = &sched_merge_nodes, .takes = "Reason", .gives = "Reloads")
 OP("listAudit", "GET", "audit", sched_api_audit_list, VIEWER, NODES, "Recent changes by operators, newest first",
    .early = true, .merge = &sched_merge_audit, .gives = "Audit")
 OP("getBackups", "GET", "backups", sched_api_backups, VIEWER, ANY, "Show the progress of backups",
@@ -356,19 +354,19 @@ OP("startBackup", "POST", "backups", sched_api_backups_start, ADMIN, OWNER, "Sta
    .gives = "BackupStarted")
 OP("changeBackup", "POST", "backup", sched_api_backup, ADMIN, NODE,
    "Create or release a backup of a local shard, for `postrider snapshot`",
-   .content = true, .lax = true, .takes = "BackupChange")
+   .content = true, .takes = "BackupChange")
 OP("readBackup", "GET", "backup/*", sched_api_backup_read, ADMIN, NODE, "Read part of a backup file; empty at its end",
-   .content = true, .lax = true, .gives = "application/octet-stream",
+   .content = true, .gives = "application/octet-stream",
    PARAMS(PATH("n", "Backup ID"), NUMBER("shard", 0, 255, "Shard"), TEXT("file", "File name"),
           NUMBER("offset", 0, 0, "Offset in bytes")))
 OP("listInbox", "GET", "inbox", sched_api_inbox, VIEWER, NODE, "List the mail in the sandbox's sink; 404 without one",
    .early = true,
    PARAMS(NUMBER("limit", 0, 0, "Maximum number of results"), TEXT("message_id", "Message-ID header field")))
 OP("getInboxMessage", "GET", "inbox/*", sched_api_inbox, VIEWER, NODE, "Download a message from the sink",
-   .early = true, .lax = true, .gives = "message/rfc822", PARAMS(PATH("n", "Its number")))
+   .early = true, .gives = "message/rfc822", PARAMS(PATH("n", "Its number")))
 OP("listScrapeTargets", "GET", "sd", sched_api_targets, VIEWER, ANY,
    "Metrics addresses of all processes, for Prometheus' `http_sd_configs`",
-   .early = true, .lax = true, .gives = "ScrapeTargets")
+   .early = true, .gives = "ScrapeTargets")
 OP("getOpenApi", "GET", "openapi.json", sched_api_openapi, OPEN, ANY, "The OpenAPI document")
 
 PLAIN("awaitRevision", API_V2 "revision", sched_api_revision, OPERATOR, ANY,
@@ -376,7 +374,7 @@ PLAIN("awaitRevision", API_V2 "revision", sched_api_revision, OPERATOR, ANY,
 PLAIN("getMetrics", "/metrics", sched_api_metrics, OPEN, NODE, "Metrics for Prometheus", .gives = "text/plain")
 PLAIN("getDetailedMetrics", "/metrics/detailed", sched_api_metrics_detailed, VIEWER, NODE,
       "Gauges of the busiest destinations, sources, tenants or paths",
-      .lax = true, .gives = "text/plain",
+      .gives = "text/plain",
       PARAMS(TEXT("by", "Label", .words = "destination source tenant path", .required = true), ROWS("top", 200, 50)))
 PLAIN("checkLiveness", "/livez", sched_api_livez, OPEN, NODE, "Liveness probe", .gives = "text/plain")
 PLAIN("checkReadiness", "/readyz", sched_api_readyz, OPEN, NODE, "Readiness probe; a 503 gives the reason",

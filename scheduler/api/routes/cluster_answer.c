@@ -130,8 +130,7 @@ static void ask_owner(struct node *n, const struct pr_http_request *req, const s
         route->handler(n, req, out);
     for (unsigned i = 0; i < HOPS && out->status == 421 && n->replicas.end > 0; i++) {
         json_t *answer = pr_tree_parse(pr_buf_slice(&out->body)), *error = json_object_get(answer, "error");
-        const char *field = json_object_get(error, "leader") != NULL ? "leader" : "message"; /* from release 0.4 */
-        const struct forward_wish wish = {.node = pr_slice_str(pr_tree_text(error, field)), .last = true};
+        const struct forward_wish wish = {.node = pr_slice_str(pr_tree_text(error, "leader")), .last = true};
         sched_forward_answer(n, &wish, req, out);
         json_decref(answer);
     }

@@ -1,13 +1,12 @@
-/* The OpenAPI documents, made from table.inc, schemas.json and examples.json. */
+/* The OpenAPI document, made from table.inc, schemas.json and examples.json. */
 #include "common/base/alloc.h"
+#include "common/base/embedded.h"
 #include "common/net/client/call.h"
-#include "scheduler/api/page.h"
 #include "scheduler/api/routes/routes.h"
 
 extern const struct pr_embedded sched_api_schemas_json, sched_api_examples_json;
 
 struct document {
-    bool v2;
     json_t *root, *schemas, *examples;
 };
 
@@ -24,7 +23,7 @@ static json_t *reference(const char *kind, struct pr_slice name)
     return json_pack("{s:o}", "$ref", json_sprintf("#/components/%s/%.*s", kind, PR_SLICE_ARG(name)));
 }
 
-static json_t *parameter(const struct document *d, const struct api_param *p)
+static json_t *parameter(const struct api_param *p)
 {
     json_t *schema = json_pack("{s:s, s:o*}", "type",
                                p->type == API_NUMBER    ? "integer"
@@ -35,20 +34,16 @@ static json_t *parameter(const struct document *d, const struct api_param *p)
         struct pr_slice word = pr_slice_cut(rest, ' ', &rest);
         (void)json_array_append_new(json_object_get(schema, "enum"), json_stringn(word.ptr, word.len));
     }
-    if (d->v2 && p->most != 0)
+    if (p->most != 0)
         (void)json_object_update_new(
             schema, json_pack("{s:I, s:I}", "minimum", (json_int_t)p->least, "maximum", (json_int_t)p->most));
-    if (d->v2 && p->usual != 0)
+    if (p->usual != 0)
         pr_tree_put(schema, "default", json_integer(p->usual));
-    json_t *o = json_pack("{s:s, s:s, s:b, s:s, s:o}", "name", p->name, "in",
-                          p->type == API_PATH     ? "path"
-                          : p->type == API_HEADER ? "header"
-                                                  : "query",
-                          "required", p->required, "description", p->help, "schema", schema);
-    if (p->component == NULL || d->v2)
-        return o;
-    pr_tree_put(json_object_get(json_object_get(d->root, "components"), "parameters"), p->component, o);
-    return reference("parameters", pr_slice_str(p->component));
+    return json_pack("{s:s, s:s, s:b, s:s, s:o}", "name", p->name, "in",
+                     p->type == API_PATH     ? "path"
+                     : p->type == API_HEADER ? "header"
+                                             : "query",
+                     "required", p->required, "description", p->help, "schema", schema);
 }
 
 static json_t *schema_named(const struct document *d, const struct api_operation *op, struct pr_slice names)
@@ -65,7 +60,7 @@ static json_t *schema_named(const struct document *d, const struct api_operation
 static json_t *responses(const struct document *d, const struct api_operation *op)
 {
     json_t *all = json_object();
-    const char *gives = d->v2 && op->merged != NULL ? op->merged : op->gives != NULL ? op->gives : "AnyObject";
+    const char *gives = op->gives != NULL ? op->gives : "AnyObject";
     for (struct pr_slice rest = pr_slice_str(gives); rest.len > 0;) {
         struct pr_slice what = pr_slice_cut(rest, ' ', &rest);
         struct pr_slice status =
@@ -99,26 +94,24 @@ static json_t *operation(const struct document *d, const struct api_operation *o
 {
     static const char *const roles[] = {NULL, "viewer", "operator", "admin"};
     static const char *const scopes[] = {"node", "any", "owner", "nodes", "shards"};
-    const enum api_scope scope = op->one_node && !d->v2 ? API_NODE : op->scope;
     json_t *params = json_array(), *takes = json_object_get(d->schemas, op->takes != NULL ? op->takes : "AnyObject");
     json_t *o = json_pack("{s:s*, s:s, s:s*, s:s, s:b, s:b, s:o, s:o}", "operationId", op->id, "summary", op->summary,
-                          "x-role", roles[op->role], "x-scope", scopes[scope], "x-tenant", op->tenants, "x-content",
+                          "x-role", roles[op->role], "x-scope", scopes[op->scope], "x-tenant", op->tenants, "x-content",
                           op->content, "parameters", params, "responses", responses(d, op));
     if (op->self_service)
         (void)json_object_set_new(o, "x-self-service", json_true());
     API_PARAMS_EACH (p, op)
         if (p->type != API_INTERNAL)
-            (void)json_array_append_new(params, parameter(d, p));
+            (void)json_array_append_new(params, parameter(p));
     if (op->role != API_OPEN)
         pr_tree_put(o, "security", json_pack("[{s:[]}]", "token"));
-    if (op->role != API_OPEN && (!d->v2 || op->scope == API_NODE || op->one_node) &&
+    if (op->role != API_OPEN && (op->scope == API_NODE || op->one_node) &&
         !pr_slice_eq_str(pr_slice_str(op->gives), "text/event-stream"))
         (void)json_array_append_new(params, reference("parameters", PR_SLICE_LIT("node")));
     if (has_body)
         pr_tree_put(o, "requestBody",
                     json_pack("{s:b, s:{s:{s:O}}}", "required", true, "content", "application/json", "schema", takes));
-    if (d->v2)
-        add_examples(o, json_object_get(d->examples, op->id));
+    add_examples(o, json_object_get(d->examples, op->id));
     return o;
 }
 
@@ -143,27 +136,14 @@ static void add(const struct document *d, const struct pr_http_route *route, con
     pr_buf_fini(&method);
 }
 
-static void add_file(void *data, const struct page_file *f)
-{
-    char *type = pr_strndup(f->type, strcspn(f->type, ";"));
-    add(data, &(struct pr_http_route){.method = "GET", .path = f->path},
-        &(struct api_operation){.summary = "A file of the dashboard", .gives = type});
-    pr_free(type);
-}
-
-void sched_openapi_write(bool v2, struct pr_buf *out)
+void sched_openapi_write(struct pr_buf *out)
 {
     struct document d = {
-        .v2 = v2,
         .root = pr_tree_parse(pr_slice((const char *)sched_api_schemas_json.bytes, sched_api_schemas_json.len))};
     d.examples = pr_tree_parse(pr_slice((const char *)sched_api_examples_json.bytes, sched_api_examples_json.len));
     d.schemas = json_object_get(json_object_get(d.root, "components"), "schemas");
-    pr_tree_put(json_object_get(d.root, "info"), "version", json_string(v2 ? "2" : "1"));
-    if (!v2) /* releases have listed them */
-        sched_page_each(add_file, &d);
     for (const struct pr_http_route *r = sched_node_routes; r < sched_node_routes + sched_node_n_routes; r++)
-        if (sched_operation_of(r)->id != NULL &&
-            !pr_slice_starts(pr_slice_str(r->path), pr_slice_str(v2 ? API_V1 : API_V2)))
+        if (sched_operation_of(r)->id != NULL && !pr_slice_starts(pr_slice_str(r->path), PR_SLICE_LIT(API_V1)))
             add(&d, r, sched_operation_of(r));
     pr_tree_write(d.root, out);
     json_decref(d.root);
@@ -173,5 +153,6 @@ void sched_openapi_write(bool v2, struct pr_buf *out)
 void sched_api_openapi(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     (void)data;
-    sched_openapi_write(pr_slice_starts(pr_http_path(req), PR_SLICE_LIT(API_V2)), &out->body);
+    (void)req;
+    sched_openapi_write(&out->body);
 }

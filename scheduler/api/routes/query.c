@@ -1,11 +1,9 @@
-/* A misspelt filter would list everything. Version 1 leaves the values to the handlers, whose error codes are released.
- */
+/* Checks the query against table.inc, so that handlers need not. A misspelt filter would list everything. */
 #include "common/base/scan.h"
 #include "scheduler/api/routes/routes.h"
 
 struct check {
     const struct api_operation *op;
-    bool v2;
     struct pr_http_response *out;
     bool forwarded;
 };
@@ -29,7 +27,7 @@ static void check_param(void *data, const char *name, const char *value)
     if (c->out->status == 400 || strcmp(name, "node") == 0)
         return;
     API_PARAMS_EACH (p, c->op) {
-        if (p->type == API_PATH || p->type == API_HEADER || (p->type == API_INTERNAL && c->v2 && !c->forwarded))
+        if (p->type == API_PATH || p->type == API_HEADER || (p->type == API_INTERNAL && !c->forwarded))
             continue;
         pr_buf_printf(&known, "%s ", p->name);
         found = strcmp(p->name, name) == 0 ? p : found;
@@ -37,7 +35,7 @@ static void check_param(void *data, const char *name, const char *value)
     if (found == NULL)
         pr_http_error(c->out, 400, "unknown_parameter", "unknown parameter \"%.63s\"; valid ones are: %snode", name,
                       pr_buf_cstr(&known));
-    else if (c->v2)
+    else
         check_value(found, value, c->out);
     pr_buf_fini(&known);
 }
@@ -45,9 +43,8 @@ static void check_param(void *data, const char *name, const char *value)
 bool sched_operation_refuse_query(const struct pr_http_request *req, const struct pr_http_route *route,
                                   struct pr_http_response *out)
 {
-    struct check c = {sched_operation_of(route), sched_operation_is_v2(route), out,
-                      pr_http_header(req, PR_HTTP_FOR_NODE) != NULL};
-    if (c.v2 || !c.op->lax)
+    struct check c = {sched_operation_of(route), out, pr_http_header(req, PR_HTTP_FOR_NODE) != NULL};
+    if (pr_slice_starts(pr_slice_str(route->path), PR_SLICE_LIT("/api/")))
         pr_http_params(req, check_param, &c);
     return out->status == 400;
 }

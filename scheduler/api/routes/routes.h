@@ -19,8 +19,8 @@ bool sched_operation_means_cluster(const struct pr_http_request *req);
 bool sched_operation_refuse_query(const struct pr_http_request *req, const struct pr_http_route *route,
                                   struct pr_http_response *out);
 
-/* openapi.c: appends the description of one version. */
-void sched_openapi_write(bool v2, struct pr_buf *out);
+/* openapi.c: appends the description of version 2. */
+void sched_openapi_write(struct pr_buf *out);
 void sched_api_openapi(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 
 /* cluster_answer.c: for the scopes API_OWNER, API_NODES and API_SHARDS. */

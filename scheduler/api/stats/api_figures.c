@@ -6,7 +6,7 @@
 #include "scheduler/api/stats/request.h"
 #include "scheduler/events/event_json.h"
 
-enum { LIMIT_DEFAULT = 50, LIMIT_MAX = 20000, TOP_MAX = 100, STEP_AUTO = STATS_DAY + 1, STEP_ALL };
+enum { LIMIT_DEFAULT = 50, STEP_AUTO = STATS_DAY + 1, STEP_ALL };
 
 static const char *const step_names[] = {"minute", "hour", "day", "auto", "all"};
 static const char *const percentile_names[STATS_PERCENTILES] = {"p50_ms", "p95_ms", "p99_ms"};
@@ -57,8 +57,6 @@ static const char *read_sort(struct pr_slice list, struct stats_query *q)
 static const char *read_step(const char *text, struct stats_query *q)
 {
     size_t i = text == NULL ? STEP_ALL : pr_name_index(pr_slice_str(text), step_names, PR_ARRAY_LEN(step_names));
-    if (i > STEP_ALL)
-        return "step must be minute, hour, day, auto or all";
     q->series = i != STEP_ALL;
     q->step = i >= STEP_AUTO ? sched_stats_auto_step(&q->of) : (enum stats_tier)i;
     if (q->step < sched_stats_finest_tier(q->of.from_s, q->of.now_s))
@@ -68,21 +66,15 @@ static const char *read_step(const char *text, struct stats_query *q)
 
 static bool read_request(const struct pr_http_request *req, struct asked *a, struct pr_http_response *out)
 {
-    uint32_t limit = LIMIT_DEFAULT, top = 0;
-    if (!sched_api_number(req, "limit", LIMIT_MAX, &limit, "bad_limit", out) ||
-        !sched_api_number(req, "top", TOP_MAX, &top, "bad_limit", out))
-        return false;
     const char *format = pr_http_query(req, "format");
-    a->q.limit = limit;
-    a->q.top = top;
+    a->q.limit = sched_api_number(req, "limit", LIMIT_DEFAULT);
+    a->q.top = sched_api_number(req, "top", 0);
     a->csv = format != NULL && strcmp(format, "csv") == 0;
     const char *wrong = read_groups(pr_slice_str(pr_http_query(req, "group")), a);
     if (wrong == NULL)
         wrong = read_sort(pr_slice_str(pr_http_query(req, "sort")), &a->q);
     if (wrong == NULL)
         wrong = read_step(pr_http_query(req, "step"), &a->q);
-    if (wrong == NULL && format != NULL && !a->csv && strcmp(format, "json") != 0)
-        wrong = "format must be json or csv";
     if (wrong != NULL)
         pr_http_error(out, 400, "bad_query", "%s", wrong);
     return wrong == NULL;

@@ -3,7 +3,7 @@
 #include "common/base/map.h"
 #include "scheduler/api/stats/request.h"
 
-enum { LIMIT_DEFAULT = 20, LIMIT_MAX = 20000, SEEKS_MAX = 20 /* for more rows, all texts are read once */ };
+enum { LIMIT_DEFAULT = 20, SEEKS_MAX = 20 /* for more rows, all texts are read once */ };
 
 static void on_text(void *texts, const struct stats_names *names, struct pr_slice figures)
 {
@@ -69,9 +69,9 @@ void sched_api_stats_refusals(void *data, const struct pr_http_request *req, str
 {
     struct stats_query q = {.grouped = 1U << STATS_PROVIDER | 1U << STATS_REFUSAL};
     struct stats_result r;
-    uint32_t limit = LIMIT_DEFAULT;
+    uint32_t limit = sched_api_number(req, "limit", LIMIT_DEFAULT);
     struct stage *zero = sched_stats_request(data, req, &q.of, out);
-    if (zero == NULL || !sched_api_number(req, "limit", LIMIT_MAX, &limit, "bad_limit", out))
+    if (zero == NULL)
         return;
     q.of.subject = STATS_OF_REFUSALS;
     q.limit = limit;

@@ -15,18 +15,19 @@ static bool may_be_local_days(const struct stats_selection *of)
            of->from_s <= of->now_s && (of->to_s == 0 || of->to_s >= of->from_s + DAY_S - HOUR_S);
 }
 
+static bool is_zero(const struct pr_http_request *req, const char *name) { return sched_api_number(req, name, 1) == 0; }
+
 static bool read_range(const struct pr_http_request *req, struct stats_selection *of, struct pr_http_response *out)
 {
-    uint32_t since_s = 0, from_s = 0, to_s = 0;
-    if (!sched_api_number(req, "since_s", UINT32_MAX, &since_s, "bad_range", out) ||
-        !sched_api_number(req, "from", UINT32_MAX, &from_s, "bad_range", out) ||
-        !sched_api_number(req, "to", UINT32_MAX, &to_s, "bad_range", out))
-        return false;
+    const uint32_t since_s = sched_api_number(req, "since_s", 0);
+    const uint32_t from_s = sched_api_number(req, "from", 0), to_s = sched_api_number(req, "to", 0);
     uint64_t end_s = since_s == 0 && to_s != 0 ? to_s : of->now_s;
     of->from_s = from_s != 0 ? from_s : end_s - PR_MIN(end_s, since_s != 0 ? since_s : DAY_S);
     of->to_s = to_s;
     of->local_days = from_s != 0 && may_be_local_days(of);
-    if (since_s != 0 && from_s != 0)
+    if (is_zero(req, "since_s") || is_zero(req, "from") || is_zero(req, "to"))
+        pr_http_error(out, 400, "bad_range", "since_s, from and to must be at least 1");
+    else if (since_s != 0 && from_s != 0)
         pr_http_error(out, 400, "bad_range", "give since_s or from, not both");
     else if (to_s != 0 && to_s <= of->from_s)
         pr_http_error(out, 400, "bad_range", "the range must end after it begins");

@@ -21,7 +21,7 @@ struct answer {
     struct usage_query q;
     uint32_t this_month;
     char month[16];
-    bool csv, final, v2;
+    bool csv, final;
     const char *incomplete; /* why; NULL: no mail is missing */
     json_t *leaders;
     struct pr_bits missing;
@@ -52,17 +52,12 @@ static bool read_month(struct answer *a, const char *text)
 static const char *read_query(struct answer *a, const struct pr_http_request *req)
 {
     struct usage_query *q = &a->q;
-    const char *format = pr_http_query(req, "format"), *limit = pr_http_query(req, "limit");
+    const char *format = pr_http_query(req, "format");
     a->csv = format != NULL && strcmp(format, "csv") == 0;
-    a->v2 = pr_slice_starts(pr_http_path(req), PR_SLICE_LIT(API_V2));
     q->tenant = sched_tenant_asked(req);
     q->own = sched_api_tenant(req).len > 0;
     q->after = pr_slice_str(q->tenant.len > 0 ? "" : pr_http_query(req, "cursor"));
-    q->limit = a->csv ? LIMIT_MAX : LIMIT_USUAL;
-    if (format != NULL && !a->csv && strcmp(format, "json") != 0)
-        return "format must be json or csv";
-    if (limit != NULL && (pr_parse_u32(pr_slice_str(limit), LIMIT_MAX, &q->limit) != 0 || q->limit == 0))
-        return "limit must be a number from 1 to 1000";
+    q->limit = sched_api_number(req, "limit", a->csv ? LIMIT_MAX : LIMIT_USUAL);
     if (q->tenant.len > CUST_NAME_MAX || (q->tenant.len == 0 && pr_http_query(req, "tenant") != NULL))
         return "tenant must be a tenant's name";
     if (q->after.len > CUST_NAME_MAX)
@@ -112,7 +107,7 @@ static void write_limits(const struct answer *a, const struct usage_item *it, st
     const struct wire_queued queued =
         a->q.own ? sched_queued_in_tenure(shards, it->row.tenant) : sched_queued_in_cluster(shards, it->row.tenant);
     unsigned reserve = plan_reserve(&plan, MAIL_CLASS_NORMAL, a->q.config->ingress.transactional_reserve);
-    pr_json(out, J_IF(a->v2 && reserve > 0, J_UINT("reserve_percent", reserve)), J_OPEN_OBJECT("limits"));
+    pr_json(out, J_IF(reserve > 0, J_UINT("reserve_percent", reserve)), J_OPEN_OBJECT("limits"));
     write_limit("monthly_quota", plan.monthly_quota, it->row.totals.accepted, out);
     write_rate(a, "quota", it->row.tenant, sched_usage_quota(&a->q, it), out);
     write_rate(a, "intake_rate", it->row.tenant, plan.intake_rate, out);
@@ -160,7 +155,7 @@ static void write_json(const struct answer *a, const struct usage_page *p, struc
         write_item(a, &p->items[i], out);
     pr_json(out, J_CLOSE_ARRAY, J_OR_NULL(p->next.len > 0, J_SLICE("next", p->next)),
             J_BOOL("behind", !sched_customers_are_fresh(a->q.node->customers)));
-    if (a->v2 && a->q.own)
+    if (a->q.own)
         write_endpoints(a->q.config, out);
     sched_gather_write_shards("missing_shards", &a->missing, out);
     pr_json(out, J_CLOSE_OBJECT, J_END_LINE);

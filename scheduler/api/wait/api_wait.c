@@ -136,12 +136,9 @@ static json_t *plan_batch(struct question *q, struct pr_slice domain, uint32_t r
 static bool plan_mailing(struct question *q)
 {
     size_t class_ = MAIL_CLASS_BULK;
-    uint32_t start_s = 0, rows;
+    uint32_t start_s = sched_api_number(q->req, "start", 0), rows;
     if (query(q, "class").len > 0)
         class_ = pr_name_index(query(q, "class"), pr_mail_class_names, MAIL_CLASS_NR);
-    if (class_ == MAIL_CLASS_NR ||
-        (query(q, "start").len > 0 && pr_parse_u32(query(q, "start"), UINT32_MAX, &start_s) != 0))
-        return false;
     uint64_t due_ms = PR_MAX(q->facts.now_ms, start_s * UINT64_C(1000));
     for (struct pr_slice rest = q->domains; rest.len > 0;) {
         struct pr_slice item = pr_slice_cut(rest, ',', &rest);

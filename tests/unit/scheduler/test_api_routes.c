@@ -30,25 +30,23 @@ static void check_references(const json_t *components, json_t *value)
 static void test_document(void **state)
 {
     (void)state;
-    for (int v2 = 0; v2 < 2; v2++) {
-        struct pr_buf text = {0};
-        sched_openapi_write(v2, &text);
-        json_t *doc = pr_tree_parse(pr_buf_slice(&text)), *components = json_object_get(doc, "components"), *ids = json_object();
-        assert_non_null(doc);
-        check_references(components, doc);
-        for (size_t i = 0; i < sched_node_n_routes; i++) {
-            const struct api_operation *op = sched_operation_of(&sched_node_routes[i]);
-            assert_int_equal(op->merge != NULL, op->scope >= API_NODES);
-            assert_true(op->takes == NULL || json_object_get(json_object_get(components, "schemas"), op->takes) != NULL);
-            if (sched_operation_is_v2(&sched_node_routes[i]) != v2)
-                continue;
-            assert_null(json_object_get(ids, op->id));
-            pr_tree_put(ids, op->id, json_true());
-        }
-        json_decref(ids);
-        json_decref(doc);
-        pr_buf_fini(&text);
+    struct pr_buf text = {0};
+    sched_openapi_write(&text);
+    json_t *doc = pr_tree_parse(pr_buf_slice(&text)), *components = json_object_get(doc, "components"), *ids = json_object();
+    assert_non_null(doc);
+    check_references(components, doc);
+    for (size_t i = 0; i < sched_node_n_routes; i++) {
+        const struct api_operation *op = sched_operation_of(&sched_node_routes[i]);
+        assert_int_equal(op->merge != NULL, op->scope >= API_NODES);
+        assert_true(op->takes == NULL || json_object_get(json_object_get(components, "schemas"), op->takes) != NULL);
+        if (op->id == NULL || pr_slice_starts(pr_slice_str(op->path), PR_SLICE_LIT(API_V1)))
+            continue;
+        assert_null(json_object_get(ids, op->id));
+        pr_tree_put(ids, op->id, json_true());
     }
+    json_decref(ids);
+    json_decref(doc);
+    pr_buf_fini(&text);
 }
 
 /* While the log is being replayed, no request may be told that the queue is empty. */
