@@ -13,10 +13,9 @@ struct budget {
 };
 
 /* Without a replica of the keeper's shard, it reads the copy in shard 0. */
-bool sched_api_read_budget(struct node *n, const struct pr_config *c, const char *source, const struct pr_warmup *w,
+bool sched_api_read_budget(struct node *n, const char *source, const struct pr_warmup *w,
                            struct forecast_budget *ret)
 {
-    (void)c;
     struct pr_arena arena = {0};
     struct pr_row row = {ROW_WARMUP, .name = pr_arena_format(&arena, "%s/%.*s", source, PR_SLICE_ARG(w->budget))};
     uint32_t shard = pr_wire_gate_shard(row.name, n->replicas.homes);
@@ -42,7 +41,7 @@ static bool look_up(struct node *n, const struct pr_config *c, const struct pr_c
     uint32_t shard = pr_wire_gate_shard(pr_arena_format(&arena, "%s/%.*s", s->name, PR_SLICE_ARG(name)), n->replicas.homes);
     pr_arena_fini(&arena);
     if (!pr_config_warmup_named(c, pr_slice_str(s->name), name, &w) || !sched_api_holds(n, shard) ||
-        !sched_api_read_budget(n, c, s->name, &w, &b))
+        !sched_api_read_budget(n, s->name, &w, &b))
         return false;
     *ret = (struct budget){name, b.record, sched_warmup_amount(&b.record, &b.calendar), b.calendar};
     return true;
@@ -71,7 +70,7 @@ static void write_one(void *data, const struct budget *b)
     bool over = b->allowed == UINT64_MAX;
     pr_json(out, J_OPEN_OBJECT(NULL), J_SLICE("for", b->name), J_UINT("day", b->plan.cap ? 1 : sched_warmup_step(r)), J_OR_NULL(!over, J_UINT("budget", b->allowed)),
             J_OR_NULL(!over, J_UINT("used", PR_MIN(r->lent, b->allowed))), J_OR_NULL(r->bad && !over, J_STR("paused", r->why)));
-    if (!over && (b->plan.by_volume || b->plan.cap))
+    if (!over)
         pr_json(out, J_UINT("accepted", sched_warmup_accepted(r)),
                 J_UINT("reserve", sched_warmup_reserve(r, &b->plan, MAIL_CLASS_BULK, pr_clock_now().wall)),
                 J_IF(b->plan.by_volume, J_UINT("needed", sched_warmup_needed(b->allowed))));

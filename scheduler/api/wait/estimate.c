@@ -129,8 +129,7 @@ static void read_budgets(struct wait_facts *f, struct wait_batch *b)
     for (size_t i = 0; i < b->pool->n_members; i++) {
         struct member_budget *m = &b->budgets[i];
         m->exists = budget_of(f, b, i, &w);
-        m->found =
-            m->exists && sched_api_read_budget(f->node, f->config, b->pool->members[i].source->name, &w, &m->budget);
+        m->found = m->exists && sched_api_read_budget(f->node, b->pool->members[i].source->name, &w, &m->budget);
     }
 }
 

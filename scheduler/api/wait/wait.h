@@ -58,7 +58,6 @@ struct wait_estimate *sched_wait_estimate(struct wait_facts *f);
  * does not answer. Each also has "reason", and in "if_due" what would hold back a due message of any tenant. */
 json_t *sched_api_wait_destinations(struct node *n, struct pr_slice names);
 /* destinations/warmups.c. False: this node has no copy of the budget. */
-bool sched_api_read_budget(struct node *n, const struct pr_config *c, const char *source, const struct pr_warmup *w,
-                           struct forecast_budget *ret);
+bool sched_api_read_budget(struct node *n, const char *source, const struct pr_warmup *w, struct forecast_budget *ret);
 
 #endif
