@@ -85,9 +85,12 @@ class Tenant:
     def call(self, method, target, body=None, node="queue-1", secret=None):
         admin = self.c.admin(node, secret or self.secret)
         text = None if body is None else json.dumps(body)
+        headers = {"Content-Type": "application/json"}
+        if "shards=" in target:  # only a request from another node may have it, but anybody can claim to be one
+            headers["X-Postrider-For"] = node
 
         def answer():
-            status, said, _ = admin.request(method, target, text, {"Content-Type": "application/json"})
+            status, said, _ = admin.request(method, target, text, headers)
             assert status not in (421, 503, 504), said  # a leader changes
             return status, said.decode("latin-1")
 
@@ -185,10 +188,12 @@ def requests_about(t):
     }
 
 
-def routes_of(document):
+def routes_of(document, api="/api/v2/"):
     for path, methods in document["paths"].items():
+        if api == "/api/v1/" and path in ("/api/v2/mail", "/api/v2/revision"):
+            continue
         for method, operation in methods.items():
-            yield method.upper(), path, operation
+            yield method.upper(), path.replace("/api/v2/", api), operation
 
 
 def belongings(c, t):
@@ -217,7 +222,7 @@ def test_every_route_with_the_credential_of_another_tenant(c, api):
     passes on."""
     acme, other = c.acme, c.other
     known, before = requests_about(acme), belongings(c, acme)
-    for method, path, operation in routes_of(c.api.get(api + "openapi.json")):
+    for method, path, operation in routes_of(c.api.get("/api/v2/openapi.json"), api):
         name = f"{method} {re.sub(r'{[^}]*}', '{}', path.removeprefix(api))}"
         assert (name in known) == operation.get("x-tenant", False), f"{name} is not classified"
         if ANYBODY.fullmatch(path):

@@ -48,7 +48,6 @@ def c():
     cluster = Service("api_shares")
     cluster.http_port = free_port()
     cluster.settings = {
-        "fair_shares": {"admin_api": True},
         "admin": {"tokens": [{"name": "operator", "role": "admin", "token": TOKEN}]},
         "events": {"enabled": True},
         "suppression": {"enabled": True},

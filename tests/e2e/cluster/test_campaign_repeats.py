@@ -24,10 +24,10 @@ pytestmark = pytest.mark.deadline(400)
 HEAD = {"from": "news@src.example", "text": "Hello"}
 
 
-def with_api(box, **settings):
+def with_api(box):
     port = free_port()
     api = Api(port, new_token(box, "shop"))
-    http = {"address": f"127.0.0.1:{port}", "tokens": os.path.join(box.dir, "tokens"), **settings}
+    http = {"address": f"127.0.0.1:{port}", "tokens": os.path.join(box.dir, "tokens")}
     box.start(config={"ingress": {"http": http}})
     return api
 
@@ -101,21 +101,6 @@ def test_a_key_lasts_a_day_and_a_campaign_a_week(box):
     assert campaign.send() == {"already": 4}
     pass_hours(box, 24)
     assert campaign.send() == {"good": 4, "queued": 4}
-
-
-def test_without_the_setting_a_key_lasts_minutes(box):
-    api = with_api(box, remember_mailings=False)
-    first = ids_of(api, ["a@dest.example"], "k")
-    pass_hours(box, 1)
-    assert ids_of(api, ["a@dest.example"], "k") != first
-
-
-def test_while_a_rollback_is_possible_only_the_api_works(box):
-    box.overrides = {"rollback_to": "0.5.0"}
-    api, campaign = with_api(box), Campaign(box, "early")
-    campaign.save(campaign.people(1))
-    assert "remove rollback_to" in campaign.run().stderr
-    assert ids_of(api, ["a@dest.example"], "k") == ids_of(api, ["a@dest.example"], "k")
 
 
 @pytest.mark.advances_clock

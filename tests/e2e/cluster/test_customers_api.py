@@ -68,7 +68,7 @@ def described(c, schema, value):
                 **({"additionalProperties": False} if "properties" in s else {}),
             }
         return [closed(v) for v in s] if isinstance(s, list) else s
-    components = closed(c.api.get("/api/v1/openapi.json")["components"])
+    components = closed(c.api.get("/api/v2/openapi.json")["components"])
     jsonschema.validate(
         value, {"$ref": f"#/components/schemas/{schema}", "components": components}, cls=jsonschema.Draft202012Validator
     )

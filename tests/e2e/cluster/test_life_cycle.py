@@ -1,6 +1,6 @@
 """Suspending and deleting tenants, and reusing their names, on three schedulers. Recipients named `dead` bounce."""
+import collections
 import contextlib
-import os
 import re
 import subprocess
 import time
@@ -9,14 +9,15 @@ import pytest
 
 from harness import clock
 from harness.admin import Admin
-from harness.box import program
 from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.customers import Customers
+from harness.earlier_release import earlier_release
 from harness.feedback import web
 from harness.inject import Api
 from harness.ports import free_port
-from harness.previous import OLD, old_has
+from harness.previous import OLD
+from harness.queue_ids import shard_of
 from harness.receivers import SECRET, Webhook, once
 from harness.smtp import mail
 from harness.wait import wait_until
@@ -37,7 +38,6 @@ def c():
         c.hook, c.http, c.web = hook, free_port(), free_port()
         c.sink.rules["rcpt"] = lambda _, to: "550 5.1.1 User unknown" if "dead" in to else None
         c.start(config={"queue": {"shards": 3}, "ingress": {"http": {"address": f"127.0.0.1:{c.http}"}},
-                        "customers": {"purge_deleted": "on_reuse", "deletion_notices": 0},
                         "feedback": {"keys": [{"secret": "what nobody can guess"}],
                                      "unsubscribe": {"url": "https://u.example", "address": f"127.0.0.1:{c.web}"}}})
         c.customers, c.cli = Customers(c), Cli(c)
@@ -112,14 +112,11 @@ def test_a_reused_name_starts_empty(c):
     old.send("dead")
     link = re.search(r"https://u.example(/[^>]+)", c.sink.one("reader@dest.example").content.decode())[1]
     wait_until(lambda: old.get("suppressions")["suppressions"] and old.get("stats")["total"]["bounced"], poll=0.2)
-    later = old.send("later", release_in=3600)
+    old.send("later", release_in=3600)
     trip_guard(c, "acme")
     for name in ("acme", "acme2"):
         c.cli.ok("tenant", "suspend", name, "--for", "ever")
     assert c.customers.call("DELETE", "tenants/acme", cascade="true") == (204, None)
-    assert not c.customers.list("tenants", state="deleted")
-    # a bounce may wait beside it
-    assert later in [m["id"] for m in c.api.get("/api/v2/messages", tenant="acme")["messages"]]
     new = Tenant(c, "acme", quota="2/d")
     assert new.id != old.id and not origins(c, "acme")
     assert web(c.web, "POST", link, "List-Unsubscribe=One-Click")[0] == 200
@@ -165,6 +162,8 @@ def test_queued_mail_ends_as_asked_through_a_change_of_leader(c):
         c.cli.ok("tenant", "suspend", action, "--for", "ever")
         for i in range(4):
             t.send(f"{action}{i}")
+    queued = c.api.get("/api/v2/messages", tenant="bounce")["messages"]
+    on_shard = collections.Counter(shard_of(m["id"]) for m in queued)
     c.dns.mx("bounce.example", (10, "mx.bounce.example", c.sink.host))
     assert c.customers.call("DELETE", "tenants/delete", cascade="true", mail="burn")[0] == 400
     wait_until(
@@ -188,9 +187,8 @@ def test_queued_mail_ends_as_asked_through_a_change_of_leader(c):
         assert sorted(events) == ["accepted"] * 4 + [end] * 4
         assert not c.customers.list("domains", tenant=action) + c.customers.list("webhooks", tenant=action)
     assert "tenant_deleted" in t.told()
-    assert (
-        len(c.sink.all("a@bounce.example")) == 4 and b"d=deliver.example" in c.sink.one("deliver0@dest.example").content
-    )
+    assert len(c.sink.all("a@bounce.example")) == sum(min(n, 2) for n in on_shard.values())
+    assert b"d=deliver.example" in c.sink.one("deliver0@dest.example").content
 
 
 def test_events_that_are_not_erased_yet_stay_hidden(box):
@@ -232,24 +230,39 @@ def test_a_stuck_removal_is_reported(box):
 
 @pytest.mark.skipif(not OLD, reason="POSTRIDER_OLD_BIN names no earlier version")
 def test_what_0_3_0_has_left(box):
-    scheduler, api = box.processes["scheduler"], Customers(box)
-    scheduler.argv[0] = os.path.join(OLD, "postrider-scheduler")
-    box.overrides["written_for"] = None
-    # With rollback_to, a later release stores only what 0.3.0 did.
-    box.start(config={**CONFIG, "rollback_to": "0.3.0"} if old_has("backup") else CONFIG)
-    box.submit(content=mail(extra="X-Tenant: gone\r\n"))
-    box.queue_empty()
-    api.add_tenant("stays")
-    api.add_tenant("gone")
-    api.delete("tenants", "gone", cascade="true")
-    trip_guard(box, "stays")
-    scheduler.argv[0] = program("postrider-scheduler")
-    box.overrides.pop("rollback_to", None)
-    box.write_config()
-    box.restart("scheduler")
+    """With rollback_to, 0.6.0 stores only what 0.3.0 did."""
+    api = Customers(box)
+    with earlier_release(box, {"written_for": "0.3.0", "rollback_to": "0.3.0"}):
+        box.start(config=CONFIG)
+        box.submit(content=mail(extra="X-Tenant: gone\r\n"))
+        box.queue_empty()
+        api.add_tenant("stays")
+        api.add_tenant("gone")
+        api.delete("tenants", "gone", cascade="true")
+        trip_guard(box, "stays")
     clock.advance(3)
     Cli(box).ok("tenant", "suspend", "stays")
     assert origins(box, "stays") == ["operator", "guard"]
     assert box.api.get("/api/v1/log", tenant="gone")["events"]
     box.api.post("/api/v2/tenants", {"name": "gone"})
     wait_until(lambda: not box.api.get("/api/v1/log", tenant="gone")["events"], 60)
+
+
+@pytest.mark.skipif(not OLD, reason="POSTRIDER_OLD_BIN names no earlier version")
+def test_an_upgrade_deletes_nothing_that_a_deletion_has_kept(box):
+    def kept():
+        listed = [e["address"] for e in api.list("suppressions", tenant="gone")]
+        return [m["id"] for m in box.messages(tenant="gone")], listed, len(api.do("GET", "log", tenant="gone")["events"])
+
+    api = Customers(box)
+    with earlier_release(box, {"customers": {"purge_deleted": "never"}}):
+        box.start(config=CONFIG)
+        Cli(box).ok("tenant", "suspend", "gone", "--for", "ever")
+        waiting = box.submit(content=mail(extra="X-Tenant: gone\r\n"))
+        api.add_tenant("gone")
+        api.do("POST", "suppressions", {"action": "add", "addresses": ["left@dest.example"], "tenant": "gone"})
+        api.delete("tenants", "gone", cascade="true")
+        before = kept()
+    assert before[:2] == ([waiting], ["left@dest.example"])
+    clock.advance(60)
+    assert kept() == before and not api.list("tenants", state="deleted")

@@ -41,7 +41,7 @@ class History:
         self.suppressed, self.credentials = set(), {}
         box.dns.mx("other.example", (10, "mx.other.example", MX))
         box.sink.rules["rcpt"] = lambda _, to: "450 4.2.2 full" if to in self.waiting else None
-        box.start(config={**CONFIG, "backup": {**in_directory(box.dir), "fencing": True, "keep": 20}})
+        box.start(config={**CONFIG, "backup": {**in_directory(box.dir), "keep": 20}})
         self.back_up()
 
     def skip(self, seconds):

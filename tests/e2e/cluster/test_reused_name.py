@@ -1,4 +1,5 @@
-"""A deleted tenant's mail and data stay, and another tenant takes its name. All that the first one had says "private".
+"""Under 0.6.0 a deleted tenant's mail and data stay, and another tenant takes its name. Then comes the upgrade.
+All that the first one had says "private".
 
 The tests tell one story, in their order."""
 
@@ -12,13 +13,15 @@ from harness.admin import Admin
 from harness.box import Box
 from harness.cli import Cli
 from harness.customers import Customers
+from harness.earlier_release import earlier_release
 from harness.hosted import SENDER, Hosted
 from harness.ports import free_port
+from harness.previous import OLD
 from harness.receivers import SECRET, Webhook
 from harness.smtp import mail
 from harness.wait import wait_until
 
-pytestmark = pytest.mark.advances_clock
+pytestmark = [pytest.mark.advances_clock, pytest.mark.skipif(not OLD, reason="POSTRIDER_OLD_BIN names no earlier version")]
 WAITING, READER, LISTED = (f"{name}.private@dest.example" for name in ("later", "reader", "listed"))
 READS = [
     "v1/events?after=0",
@@ -44,20 +47,21 @@ def site():
     with contextlib.closing(Box("reused")) as box, contextlib.closing(Webhook()) as hook:
         site = Hosted(box)
         site.hook, site.cli, site.dashboard = hook, Cli(box), f"127.0.0.1:{free_port()}"
-        customers = {"purge_deleted": "never", "self_service": True, "narrow_credentials": False}
+        customers = {"self_service": True}
         settings = {"admin": {"dashboard": site.dashboard}, "customers": customers, "queue": {"retry": ["1h"]}}
-        box.start(config=site.config(settings))
-        site.sign_up()
-        marks = [("h:X-Campaign", "private"), ("h:X-Class", "bulk")]
-        assert site.mailgun(READER, *marks, Idempotency_Key="first")[0] == 200
-        box.sink.one(READER)
-        box.submit(WAITING, mail(sender=SENDER, extra="X-Tenant: shop\r\nX-Campaign: private\r\n"), sender=SENDER)
-        site.waiting = wait_until(lambda: [m["id"] for m in box.messages() if m["state"] == "scheduled"])[0]
-        for cause in ("manual", "complaint"):
-            suppress(site, "add", LISTED, cause=cause, reason="private")
-        wait_until(lambda: leaks(site) == READS, 30, lambda: set(READS) - set(leaks(site)), poll=0.2)
-        site.api.delete("tenants", "shop", cascade="true")
-        site.sign_up().api.add_webhook("shop", hook.url, secret=SECRET)
+        with earlier_release(box, {"customers": {"purge_deleted": "never", "narrow_credentials": False}}):
+            box.start(config=site.config(settings))
+            site.sign_up()
+            marks = [("h:X-Campaign", "private"), ("h:X-Class", "bulk")]
+            assert site.mailgun(READER, *marks, Idempotency_Key="first")[0] == 200
+            box.sink.one(READER)
+            box.submit(WAITING, mail(sender=SENDER, extra="X-Tenant: shop\r\nX-Campaign: private\r\n"), sender=SENDER)
+            site.waiting = wait_until(lambda: [m["id"] for m in box.messages() if m["state"] == "scheduled"])[0]
+            for cause in ("manual", "complaint"):
+                suppress(site, "add", LISTED, cause=cause, reason="private")
+            wait_until(lambda: leaks(site) == READS, 30, lambda: set(READS) - set(leaks(site)), poll=0.2)
+            site.api.delete("tenants", "shop", cascade="true")
+            site.sign_up().api.add_webhook("shop", hook.url, secret=SECRET)
         yield site
 
 

@@ -20,6 +20,8 @@ from harness.bucket import Bucket, error
 from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.customers import Customers
+from harness.earlier_release import earlier_release
+from harness.previous import OLD
 from harness.wait import wait_until
 
 pytestmark = pytest.mark.deadline(900)
@@ -58,9 +60,9 @@ def claim(box):
 class Site:
     """One machine, and what it must remember."""
 
-    def __init__(self, box, seed=0, fencing=True):
+    def __init__(self, box, seed=0):
         self.box, self.cli, self.rng, self.numbers = box, Cli(box), random.Random(seed), itertools.count()
-        self.config = {**CONFIG, "backup": {**in_directory(box.dir), "fencing": fencing, "keep": 3}}
+        self.config = {**CONFIG, "backup": {**in_directory(box.dir), "keep": 3}}
         self.storage, self.data = Path(self.config["backup"]["to"]), f"{box.dir}/data"
         self.waiting, self.saved, self.suppressed, self.tenants = {}, set(), set(), set()
         box.sink.rules["rcpt"] = lambda _, to: "450 4.2.2 full" if to in self.waiting else None
@@ -319,17 +321,27 @@ def test_a_claim_by_a_restored_copy_replaces_the_cluster(box):
     assert not os.listdir(s.storage), "a replaced cluster must not take an emptied storage from its successor"
 
 
-def test_without_fencing_a_gap_is_only_reported(box):
-    s = Site(box, fencing=False)
-    s.change()
+@pytest.mark.skipif(not OLD, reason="POSTRIDER_OLD_BIN names no earlier version")
+@pytest.mark.parametrize("fencing", [False, True])
+def test_an_upgrade_and_a_rollback_go_on_with_the_journal(box, fencing):
+    def goes_on():
+        s.deliver()
+        s.change()
+        s.wait_promise()
+        assert not is_paused(box) and not problems(box, "node_fenced")
+
+    old = {"backup": {"fencing": fencing}}
+    with earlier_release(box, old):
+        s = Site(box)
+        goes_on()
+    goes_on()
     box.stop()
-    for path in s.storage.glob("journal/*/*-*-*"):
-        path.unlink()
-    begun = set(s.storage.glob("data/*"))
-    box.start()
-    skip_until(lambda: "incomplete" in s.cli.run("status").stdout, "the gap is reported")
-    skip(60)
-    assert set(s.storage.glob("data/*")) == begun
+    with earlier_release(box, old):
+        box.start()
+        goes_on()
+    s.wait_promise()
+    box.stop()
+    s.restore()
 
 
 def test_until_undoes_an_accident(box):
@@ -390,13 +402,12 @@ def test_a_second_restore_until_sends_nothing_again(box):
     assert len(box.sink.all()) == 2
 
 
+@pytest.mark.skipif(not OLD, reason="POSTRIDER_OLD_BIN names no earlier version")
 def test_a_journal_that_begins_after_the_backup_starts_another(box):
-    cli, backup = Cli(box), {**in_directory(box.dir), "fencing": True}
-    box.start(["scheduler"], {**CONFIG, "backup": backup, "rollback_to": "0.3.0"})
-    cli.ok("backup", "now")
-    box.stop()
-    del box.overrides["rollback_to"]
-    box.start(["scheduler"])
+    cli, backup = Cli(box), in_directory(box.dir)
+    with earlier_release(box, {"rollback_to": "0.3.0"}):
+        box.start(["scheduler"], {**CONFIG, "backup": backup})
+        skip_until(lambda: box.api.get("/api/v2/backups")["newest_ms"], "the first backup")
     skip_until(lambda: len(os.listdir(f"{backup['to']}/backups")) == 2, "a second backup")
     cli.ok("backup", "verify")
 

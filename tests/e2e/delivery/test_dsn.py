@@ -12,7 +12,7 @@ from harness import tls
 from harness.init_settings import BULK, NO_RETURN_PATHS_FOR_BULK
 from harness.postfix import Postfix
 from harness.sink import Hold
-from harness.smtp import Smtp, mail
+from harness.smtp import Smtp, mail, queue_id
 from harness.wait import stays, wait_until
 from harness.dsn import Report
 
@@ -134,14 +134,18 @@ def reload(shared):
 @pytest.fixture
 def patient(reload):
     """New mail does not end within a test. Its second attempt comes after the time of the delay warning, and then no other."""
-    reload({"queue": {"lifetime": "1h", "retry": ["4s", "1h"]}, "ingress": {"detect_list_mail": False}})
+    reload({"queue": {"lifetime": "1h", "retry": ["4s", "1h"]}})
 
 
 def test_a_thousand_are_delayed(shared, dead, patient):
     """So are the warnings, and what is said when such a message is returned later."""
     s = dead(rcpt="450 4.2.0 " + LONG)
     rcpts = [f"subscriber-{i:04}@{s.domain}" for i in range(1000)]
-    id_ = shared.submit(rcpts, mail("mailing", extra=BULK), s.back)
+    with shared.smtp(timeout=20) as c:
+        c.expect(f"MAIL FROM:<{s.back}>", 250)
+        for rcpt in rcpts:
+            c.expect(f"RCPT TO:<{rcpt}> NOTIFY=DELAY,FAILURE", 250)
+        id_ = queue_id(c.data(mail("mailing", extra=BULK)))
     assert named(shared, s.back, "delayed") == rcpts
     cli = Cli(shared)
     wait_until(lambda: cli.run("msg", "bounce", "-y", id_).returncode == 0, 30, "no attempt is under way")

@@ -381,7 +381,7 @@ def test_the_file_conflicts_with_a_stored_tenant(site):
 def test_a_credential_counts_for_the_rates_of_its_tenant(site):
     reload(
         site,
-        {"ingress": {"rates_by_credential": True, "rates": [{"limit": "messages", "by": "tenant", "rate": "1000/d"}]}},
+        {"ingress": {"rates": [{"limit": "messages", "by": "tenant", "rate": "1000/d"}]}},
     )
     try:
         with session(site, "shop") as c:

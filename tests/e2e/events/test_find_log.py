@@ -132,9 +132,9 @@ def test_what_was_not_searched_is_said(box):
 
 
 def test_answers_are_as_described(box):
-    doc = box.api.get("/api/v1/openapi.json")
+    doc = box.api.get("/api/v2/openapi.json")
     for path, query in ((SEARCH, {"domain": "dest.example"}), ("/api/v1/log", {}), ("/api/v1/balance", {})):
-        schema = doc["paths"][path]["get"]["responses"]["200"]["content"]["application/json"]["schema"]
+        schema = doc["paths"][path.replace("/v1/", "/v2/")]["get"]["responses"]["200"]["content"]["application/json"]["schema"]
         jsonschema.validate(box.api.get(path, **query), {**schema, "components": doc["components"]}, cls=jsonschema.Draft202012Validator)
 
 

@@ -161,7 +161,7 @@ def test_other_causes_and_settings_still_stop_a_reset(site, fresh):
     site.box.submit(["bounce." + fresh, "manual." + fresh])
     assert copies(site, "bounce." + fresh) == copies(site, "manual." + fresh) == 0
     links = {"feedback": {"unsubscribe": {"classes": ["normal"]}}}
-    for more in ({"ingress": {"detect_list_mail": False}}, {"suppression": {"unsubscribe": {"stops": "all"}}}, links):
+    for more in ({"suppression": {"unsubscribe": {"stops": "all"}}}, links):
         with settings(site, more):
             site.box.submit("unsubscribe." + fresh)
             assert copies(site, "unsubscribe." + fresh) == 0, more
@@ -237,9 +237,6 @@ def test_applications_share_their_list_and_their_domain(site, fresh):
     assert copies(site, fresh) == 2
     assert sees("full") == sees("full", address=fresh) == sees(None, tenant="default") == ["blog"]
     assert (sees("customer"), sees("narrow")) == (["customer"], [])
-    with settings(site, {"customers": {"own_tenants_shared": False}}):
-        assert gets_news(site, fresh, "codes") and sees("full") == []
-        assert "not a verified domain" in str(site.mailgun(fresh, secret=site.keys["blog"]))
     assert (lifts("narrow"), lifts("full"), sees(None)) == (0, 1, ["customer"])
     assert gets_news(site, fresh, "blog")
 

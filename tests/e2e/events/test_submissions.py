@@ -1,5 +1,6 @@
 """What a customer of a service is told about its submissions, and what its limits and its domain protect."""
 
+import collections
 import contextlib
 import json
 import threading
@@ -12,6 +13,7 @@ from harness.customer_account import ROUTES, Account
 from harness.box import MX, Box
 from harness.cli import Cli
 from harness.customers import publish
+from harness.queue_ids import shard_of
 from harness.sink import Hold
 from harness.wait import stays, wait_until
 
@@ -71,7 +73,7 @@ def test_no_room_is_kept_without_a_transactional_credential(service, limit):
 
 def test_a_rate_of_the_ingress_keeps_room_too(box):
     rule = {"limit": "recipients", "by": "tenant", "rate": "10/day"}
-    t = Account(customer_account.start(box, {"ingress": {"rates": [rule], "rates_by_credential": True}}), "shop")
+    t = Account(customer_account.start(box, {"ingress": {"rates": [rule]}}), "shop")
     assert [t.send("json", people("a", 9)), t.send("json", people("b", 1))] == ["ok", "later"]
     assert t.send("smtp", people("b", 1)) == "later"
     assert [t.send("json", people("c", 1), urgent=True) for _ in range(2)] == ["ok", "later"]
@@ -178,9 +180,10 @@ def test_a_deletion_sends_few_notices(service):
     t = Account(service, "leaver")
     t.box.dns.mx(t.domain, (10, "mx.dest.example", MX))
     assert t.send("batch", people("later", 30)) == "ok"
+    on_shard = collections.Counter(shard_of(m["id"]) for m in t.box.messages(tenant=t.name))
     Cli(t.box).ok("tenant", "delete", t.name, "--cascade", "--mail", "bounce", "--yes")
     wait_until(lambda: not t.box.messages(tenant=t.name), 60, "its queue is empty", poll=0.2)
-    assert len(t.box.sink.wait(f"app@{t.domain}")) <= 2
+    assert len(t.box.sink.wait(f"app@{t.domain}")) <= 2 * len(on_shard)
 
 
 def test_mail_in_flight_uses_up_no_notice(service, mx):

@@ -287,7 +287,7 @@ def test_without_an_answer_the_queue_decides(b, refusing, fresh):
 # ---- the API and the command
 
 def test_api(b, domain):
-    spec = b.api.get("/api/v1/openapi.json")
+    spec = b.api.get("/api/v2/openapi.json")
     answer = b.api.post(PATH, {"action": "add", "tenant": "t", "addresses": [
         f"a@{domain}", "nobody", {"address": f"b@{domain}", "cause": "bounce", "tenant": "u"}, {"address": f"c@{domain}", "colour": 1}, 7, f"d@{domain}"]})
     assert answer["changed"] == 3 and [r["index"] for r in answer["refused"]] == [1, 3, 4]

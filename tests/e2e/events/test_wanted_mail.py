@@ -14,6 +14,7 @@ from harness.box import Box
 from harness.cli import Cli
 from harness.feedback import CLICK, web
 from harness.hosted import DOMAIN, SENDER, Hosted, body_of, parsed
+from harness.inject import new_token
 from harness.smtp import mail
 from harness.wait import wait_until
 
@@ -26,8 +27,8 @@ def site():
     with contextlib.closing(Box("wanted")) as box:
         site = Hosted(box)
         site.cli = Cli(box)
-        box.start(config=site.config({"customers": {"narrow_credentials": False}}))
-        yield site.sign_up()
+        box.start(config=site.config())
+        yield site.sign_up(protections=[], classes=CLASSES)
 
 
 def entries(site, address):
@@ -239,19 +240,23 @@ def test_a_batch_whose_client_hung_up_has_failed(site, fresh, dialect, first_cli
     assert finish(begin_batch(site, dialect, people)) == {copies + 1}
 
 
-def test_only_a_failed_batch_is_a_repeat(site, fresh):
-    def send():
-        return site.mailgun([fresh, "odd." + fresh], ("recipient-variables", "{}"))[0], len(
-            events(site, fresh, "accepted")
-        )
+def test_only_a_failed_batch_is_a_repeat(box, fresh):
+    """The batch of the default tenant fails if one of its messages is refused."""
 
+    def send():
+        status, _ = site.mailgun([fresh, "odd." + fresh], ("recipient-variables", "{}"))
+        return status, len(events(site, fresh, "accepted"))
+
+    site = Hosted(box)
+    site.secret = new_token(box, "app")
+    box.start(config=site.config({"ingress": {"http": {"tokens": f"{box.dir}/tokens"}}}))
     assert [send(), send()] == [(200, 1), (200, 2)]
-    rules = Path(site.box.dir, "rules")
+    rules = Path(box.dir, "rules")
     rules.write_text("/^To:.*odd/ REJECT\n")
-    site.box.write_config({"ingress": {"checks": {"header": [str(rules)]}, "http": {"whole_batches": False}}})
-    site.cli.ok("config", "apply")
+    box.write_config({"ingress": {"checks": {"header": [str(rules)]}}})
+    Cli(box).ok("config", "apply")
     assert [send(), send()] == [(400, 3), (400, 3)]
-    site.box.write_config()
-    site.box.restart("ingress")  # like another ingress, it knows of the failure only from the cluster
+    box.write_config()
+    box.restart("ingress")  # like another ingress, it knows of the failure only from the cluster
     assert [send(), send()] == [(200, 3), (200, 4)]
     assert len(events(site, "odd." + fresh, "accepted")) == 4

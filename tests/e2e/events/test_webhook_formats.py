@@ -23,7 +23,6 @@ def site():
         site = Hosted(box)
         hook = {"url": consumer.url, "secret": SECRET, "format": "sendgrid", "basic_auth": "ann:pw"}
         settings = {
-            "customers": {"webhooks": {"skip_refused": True}},
             "events": {"consumers": [{"name": "all", "type": "webhook", "webhook": hook}]},
             "ingress": {"header_fields": {"into_metadata": ["X-Listmonk-Campaign"]}},
         }

@@ -13,11 +13,11 @@ from .wait import wait_until
 ROUTES = ("smtp", "json", "batch", "mime", "stream", "mailgun", "sendgrid")
 SETTINGS = {
     "queue": {"shards": 2, "retry": ["1h"]},
-    "events": {"refusals": True, "subjects": True},
+    "events": {"subjects": True},
     "statistics": {"enabled": True},
     "suppression": {"at_injection": "refuse"},
-    "ingress": {"transactional_reserve": "10%", "http": {"whole_batches": True}},
-    "customers": {"self_service": True, "protect_domains": True, "deletion_notices": 1, "hide_client": True},
+    "ingress": {"transactional_reserve": "10%"},
+    "customers": {"self_service": True, "hide_client": True},
 }
 
 

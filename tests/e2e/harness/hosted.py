@@ -63,13 +63,12 @@ class Hosted:
         }
         return merge(ours, more)
 
-    def sign_up(self):
+    def sign_up(self, **credential):
         key = subprocess.run(
             ["openssl", "genpkey", "-algorithm", "rsa"], capture_output=True, text=True, check=True
         ).stdout
-        self.secret = self.api.add_tenant("shop", [{"name": DOMAIN, "selector": "s1", "private_key": key}])[
-            "credentials"
-        ][0]["secret"]
+        domain = {"name": DOMAIN, "selector": "s1", "private_key": key}
+        self.secret = self.api.add_tenant("shop", [domain], [credential])["credentials"][0]["secret"]
         records = self.api.verified_domain("shop", DOMAIN)["records"]
         self.record = next(r["value"] for r in records if r["name"].startswith("s1._domainkey."))
         return self

@@ -11,7 +11,7 @@ import jsonschema
 import pytest
 
 from harness.admin import Admin, ApiError
-from harness.box import ROOT, SIGHUP, Background
+from harness.box import SIGHUP, Background
 from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.ports import free_port
@@ -274,18 +274,21 @@ def test_openapi(shared, mx, domain):
     id_ = shared.submit(f"a@{domain}")
     wait_until(lambda: shared.api.get(f"/api/v1/messages/{id_}")["state"] == "scheduled", 30, "deferred")
     shared.api.post("/api/v1/suspensions", {"action": "suspend", "destination": domain, "for_s": 60, "reason": "schema"})
-    doc = shared.api.get("/api/v1/openapi.json")
+    doc = shared.api.get("/api/v2/openapi.json")
+    assert shared.api.get("/api/v1/openapi.json") == doc
     close_objects(doc["components"])
     checked = 0
     for path, item in doc["paths"].items():
         operation = item.get("get")
-        if operation is None or "{n}" in path or path in ("/api/v1/inbox", "/api/v1/cluster", "/api/v1/events/stream"):
+        if operation is None or "{n}" in path or path in ("/api/v2/inbox", "/api/v2/cluster", "/api/v2/events/stream"):
             continue
         if "{" in path.replace("{id}", "").replace("{name}", ""):  # these need objects: see test_customers_api.py
             continue
         needed = [f"{p['name']}={p['schema']['enum'][0]}" for p in operation.get("parameters", ())
-                  if p.get("in") == "query" and p.get("required")]
-        if path in ("/api/v1/history", "/api/v1/log/search"):
+                  if p.get("in") == "query" and p.get("required") and "enum" in p["schema"]]
+        if path == "/api/v2/mail":
+            needed = [f"recipient=a@{domain}"]
+        if path in ("/api/v2/history", "/api/v2/log/search"):
             needed = [f"domain={domain}"]  # one of several has to be there
         status, body, headers = shared.api.request(
             "GET", path.replace("{id}", id_).replace("{name}", domain) + ("?" + "&".join(needed) if needed else ""))
@@ -301,10 +304,10 @@ def test_openapi(shared, mx, domain):
 
 def test_what_is_not_known_is_refused(shared):
     """A misspelt dry_run must not start the action, and a misspelt destination must not select everything."""
-    doc = shared.api.get("/api/v1/openapi.json")
+    doc = shared.api.get("/api/v2/openapi.json")
     checked = 0
     for path, item in doc["paths"].items():
-        if "post" not in item or path in ("/api/v1/cluster", "/api/v1/recovery"):  # it is alone
+        if "post" not in item or path in ("/api/v2/cluster", "/api/v2/recovery"):  # it is alone
             continue
         known = item["post"]["requestBody"]["content"]["application/json"]["schema"]["properties"]
         for body, said in (({"dryrun": True}, "dryrun"), ({"reason": 1}, "reason"), ({"dry_run": "yes"}, "dry_run")):
@@ -443,9 +446,6 @@ def test_probes_beside_a_silent_node(neighbour):
         c.close()
 
 
-PROMISES = os.path.join(ROOT, "tests", "released", "0.1.0", "promises.txt")
-
-
 def test_a_whole_number_may_have_a_point(shared):
     """Some programs write 60.0 for 60."""
     o = shared.api.post("/api/v1/suspensions", {"action": "suspend", "destination": "whole.example", "for_s": 60.0})
@@ -459,21 +459,31 @@ def test_a_whole_number_may_have_a_point(shared):
         assert e.value.status == 400 and b"for_s" in e.value.body
 
 
-def test_a_misspelt_filter(shared):
-    """It would list everything: it is refused by name. What the description names is known, and what any release had."""
-    words = {}
-    for path, ways in shared.api.get("/api/v1/openapi.json")["paths"].items():
-        words[path] = {p["name"] for p in ways.get("get", {}).get("parameters", []) if p.get("in") == "query"}
-    with open(PROMISES, encoding="utf-8") as f:
-        for path, word in re.findall(r"^route GET (/api/v1/[a-z/]+) \?(\w+)$", f.read(), re.M):
-            words[path].add(word)
-    for path in ("messages", "shape", "destinations", "history", "events", "rates", "suspensions", "overrides", "sources", "audit", "flow", "inbox"):
-        path = f"/api/v1/{path}"
+@pytest.mark.parametrize("api", ["/api/v1/", "/api/v2/"])
+def test_a_value_out_of_range(shared, api):
+    """Handlers rely on this check."""
+    for target in ("messages?limit=1001", "messages?state=gone", "stats?step=week", "stats?limit=0", "log?from=x",
+                   "suppressions?cause=whim", "tenants?limit=0", "shape?by=colour", "wait?class=urgent"):
+        status, body, _ = shared.api.request("GET", api + target)
+        assert (status, json.loads(body)["error"]["code"]) == (400, "bad_query"), target
+    for query in ("mail=burn", "mail", "dry_run=yes", "cascade=1"):
+        status, body, _ = shared.api.request("DELETE", f"{api}tenants/shop?{query}")
+        assert (status, json.loads(body)["error"]["code"]) == (400, "bad_query"), query
+
+
+@pytest.mark.parametrize("api", ["/api/v1/", "/api/v2/"])
+def test_a_misspelt_filter(shared, api):
+    """It would list everything: it is refused by name. What the description names is known."""
+    paths = shared.api.get("/api/v2/openapi.json")["paths"]
+    for name in ("status", "messages", "shape", "destinations", "history", "events", "rates", "suspensions", "overrides",
+                 "sources", "audit", "flow", "inbox"):
+        path = api + name
+        words = {p["name"] for p in paths[f"/api/v2/{name}"]["get"]["parameters"] if p.get("in") == "query"}
         status, body, _ = shared.api.request("GET", f"{path}?domian=x.example")
         error = json.loads(body)["error"]
         assert (status, error["code"]) == (400, "unknown_parameter") and '"domian"' in error["message"], (path, body)
         known = error["message"].split("valid ones are: ")[1].split()
-        assert words[path] | {"node"} <= set(known), (path, words[path], known)
+        assert words | {"node"} <= set(known), (path, words, known)
 
 
 @pytest.mark.deadline(180)

@@ -23,11 +23,7 @@ def site():
     with contextlib.closing(Box("dialects")) as box:
         site = Hosted(box)
         limits, fields = {"message_size": "2MiB"}, {"into_metadata": ["X-Listmonk-Campaign"]}
-        box.start(
-            config=site.config(
-                {"ingress": {"limits": limits, "header_fields": fields, "http": {"deduplicate_batches": True}}}
-            )
-        )
+        box.start(config=site.config({"ingress": {"limits": limits, "header_fields": fields}}))
         yield site.sign_up()
 
 
@@ -202,18 +198,15 @@ def test_a_placeholder_is_replaced_or_refused(box):
         mime = site.mailgun("x@dest.example", ("message", message), path="messages.mime")[0]
         return mime, post(text="{{unsubscribe_url}}"), post(text="{{a}}", substitutions={"a": "{{unsubscribe_url}}"})
 
-    box.start(config=site.config({"ingress": {"strict_placeholders": True}}))
+    box.start(config=site.config())
     site.sign_up()
     box.submit("ann@dest.example", message.encode())
     assert has_link(site, "ann@dest.example")
     with pytest.raises(AssertionError, match="550 5.6.0 Message has different"):
         box.submit("x@dest.example", raw_mail("%unsubscribe_url% %tag_unsubscribe_url%").encode())
     assert post(text="{{ and {{unsubscribe_url}}", allow_missing=True) == 422
-    no_links = {"feedback": {"unsubscribe": {"url": None}}}
-    reload(box, no_links)
+    reload(box, {"feedback": {"unsubscribe": {"url": None}}})
     assert statuses() == (400, 422, 422)
-    reload(box, {**no_links, "ingress": {"strict_placeholders": False}})
-    assert statuses() == (200, 200, 200)
 
 
 def test_all_errors_have_the_shape_of_the_dialect(site):
@@ -264,16 +257,6 @@ def test_a_dialect_must_be_switched_on(box):
 
 def copies(site, to):
     return len(site.box.api.get("/api/v1/log", recipient=to, event="accepted")["events"])
-
-
-def test_a_repeated_batch_sends_no_second_copy(site, fresh):
-    to = [f"{i}.{fresh}" for i in range(3)]
-    first, again = (site.mailgun(to[:2], variables({}), plain=plain) for plain in (False, True))
-    assert first == again and first[0] == 200
-    people = [{"to": [{"email": one}]} for one in to[1:]]
-    assert site.sendgrid(people)[2]["X-Message-Id"] == site.sendgrid(people)[2]["X-Message-Id"]
-    assert [copies(site, one) for one in to] == [1, 2, 1]
-    assert site.mailgun(to[:2], variables({}), ("text", "another"))[0] == 200 and copies(site, to[0]) == 2
 
 
 def test_equal_single_messages_are_all_sent(site, fresh):
@@ -462,6 +445,37 @@ def test_the_login_may_be_apikey(box):
     site.sign_up()
     with box.smtp() as c:
         assert c.cmd("AUTH PLAIN " + base64.b64encode(f"\0apikey\0{site.secret}".encode()).decode()).code == 235
+
+
+def test_control_fields_act_without_a_dialect_unless_mail_may_be_relayed(box):
+    fields, relay = 'X-Mailgun-Template-Name: booking\r\nX-SMTPAPI: {"to": ["bob@dest.example"]}\r\n', "[127.0.0.1]:9"
+    table = {"tables": [{"name": "t", "entries": [f"other.example smtp:{relay}"]}]}
+    box.start()
+    box.submit(content=mail(extra="X-Mailgun-Tag: news\r\n"))
+    assert b"X-Mailgun" not in box.sink.one().header
+    with pytest.raises(AssertionError, match="550 5.6.0 X-Mailgun-Template-Name"):
+        box.submit(content=mail(extra=fields))
+    relaying = (
+        {**table, "routing": {"recipient_tables": ["t"]}},
+        {**table, "routing": {"sender_tables": ["t"]}},
+        {"delivery": {"fallback_relays": [relay]}},
+        {"routes": [{"domain": "other.example", "via": "mx", "when_blocked": [relay]}]},
+    )
+    for i, settings in enumerate(relaying):
+        reload(box, settings)
+        box.submit(f"fields{i}@dest.example", mail(extra=fields))
+        assert fields.encode() in box.sink.one(f"fields{i}@dest.example").content, settings
+
+
+def test_a_suppression_stops_a_credential_with_a_null_sender(box):
+    site = Hosted(box)
+    listener = {"name": "main", "address": f"127.0.0.1:{box.listen_port}", "auth": "required", "auth_in_clear": True}
+    box.start(config=site.config({"ingress": {"listeners": [listener]}, "suppression": {"at_injection": "refuse"}}))
+    site.sign_up().api.do("POST", "suppressions", {"action": "add", "addresses": ["left@dest.example"], "tenant": "shop"})
+    with box.smtp() as c:
+        c.expect("AUTH PLAIN " + base64.b64encode(f"\0shop\0{site.secret}".encode()).decode(), 235)
+        c.expect("MAIL FROM:<>", 250)
+        c.expect("RCPT TO:<left@dest.example>", 550)
 
 
 def test_a_smarthost_gets_its_fields(box):

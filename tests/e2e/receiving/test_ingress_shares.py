@@ -9,7 +9,6 @@ import socket
 import pytest
 
 from harness.box import Box
-from harness.cli import Cli
 from harness.customers import Customers
 from harness.inject import Api, simple
 from harness.ports import free_port
@@ -18,7 +17,7 @@ from harness.wait import wait_until
 
 @pytest.fixture(scope="module")
 def site():
-    box = Box("ingress-shares", {"fair_shares": {"mail": True}})
+    box = Box("ingress-shares")
     try:
         box.http_port = free_port()
         listener = {
@@ -139,11 +138,3 @@ def test_smtp_connections_from_one_address(site, held):
         site.secrets[name] = Customers(site).add_tenant(name)["credentials"][0]["secret"]
         for _ in range(4):
             wait_until(lambda t=name: login(site, held, t)[1] == 235, 30, name, poll=0.5)
-
-
-def test_without_the_setting_a_tenant_can_have_all_connections(site, held):
-    site.write_config({"fair_shares": {"mail": False}})
-    held.callback(Cli(site).ok, "config", "apply")
-    held.callback(site.write_config)
-    Cli(site).ok("config", "apply")
-    assert {login(site, held, "greedy")[1] for _ in range(60)} == {235}

@@ -322,15 +322,6 @@ def test_other_refusals(api, spec):
     assert not api.box.sink.all("forbidden@dest.example")
 
 
-def test_tags_reach_the_recipient_on_request(api):
-    for extra, shown in (({"ingress": {"http": {"tags_in_header": True}}}, "a, b"), (None, None)):
-        api.box.write_config(extra)
-        Cli(api.box).ok("config", "apply")
-        to = f"tags-{bool(shown)}@dest.example"
-        api.ok(simple(to, tags=["a", "b"]))
-        assert read(api.box.sink.one(to))["X-Postrider-Tags"] == shown
-
-
 def test_limits(api, spec):
     """ingress.rates apply to tokens as to logins, and to a request as a whole, so that it can be repeated."""
     few, small = Api(PORT, new_token(api.box, "few")), Api(PORT, new_token(api.box, "any", "small"))

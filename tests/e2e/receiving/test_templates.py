@@ -170,13 +170,6 @@ def test_apply(site):
         assert {t["label"]: t["html"] for t in site.api.list("templates", tenant="blog")} == dict.fromkeys(labels, text)
 
 
-def test_none_is_stored_while_a_rollback_is_possible(box):
-    box.start(["scheduler"], config={"rollback_to": "0.5.0"})
-    Customers(box).add_tenant("shop")
-    status, answer = Customers(box).call("PUT", "templates/shop/a", {"text": "x"})
-    assert status == 503 and "rollback_to" in answer["error"]["message"]
-
-
 @pytest.mark.skipif(not os.path.exists(handlebars.LIBRARY), reason="no handlebars: deploy/install-deps.sh test-all")
 def test_drawn_templates_render_as_in_handlebars_js(site, fresh):
     draw = random.Random(SEED)

@@ -97,7 +97,7 @@ def test_learned_views(cluster):
         return (wait["reason"], wait["expected_ms"]) == ("throttled", expected)
 
     wait_until(follows_the_throughput, 30, lambda: cli.ok("dest", "show", DOMAIN))
-    components = c.api.get("/api/v1/openapi.json")["components"]
+    components = c.api.get("/api/v2/openapi.json")["components"]
     jsonschema.validate(d, {"$ref": "#/components/schemas/Destination", "components": components})
 
     for words, parts in (
