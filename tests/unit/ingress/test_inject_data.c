@@ -69,7 +69,7 @@ static void test_members(void **state)
     (void)state;
     for (size_t i = 0; i < PR_ARRAY_LEN(cases); i++)
         expect(cases[i][0], true, cases[i][1]);
-    expect(TO "'text':'{{unsubscribe_url}}'", false, "|||0");
+    expect(TO "'text':'{{unsubscribe_url}}'", false, "422 the unsubscribe placeholder cannot be replaced");
     expect(TO "'text':'{{unsubscribe_url}}','substitutions':{'a':1}", false, "422 text: there is no substitution");
 }
 

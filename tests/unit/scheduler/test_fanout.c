@@ -71,7 +71,7 @@ static void test_dead_webhooks_delay_no_other(void **state)
 
 static void test_slow_webhooks_do_not_wait_for_dead_ones(void **state)
 {
-    struct world *w = world_new(200, 200, (struct fanout_limits){32, 1 << 20, 4000, TIMEOUT_MS, false}, 3);
+    struct world *w = world_new(200, 200, (struct fanout_limits){32, 1 << 20, 4000, TIMEOUT_MS}, 3);
     (void)state;
     for (size_t i = 0; i < w->n_servers; i++)
         w->servers[i].manner = i < 5 ? SLOW : QUICK;
@@ -87,7 +87,7 @@ static void test_slow_webhooks_do_not_wait_for_dead_ones(void **state)
 
 static void test_a_tenant_with_many_slow_webhooks_is_overtaken(void **state)
 {
-    struct world *w = world_new(2, 2, (struct fanout_limits){8, 1 << 20, 4000, TIMEOUT_MS, false}, 1);
+    struct world *w = world_new(2, 2, (struct fanout_limits){8, 1 << 20, 4000, TIMEOUT_MS}, 1);
     (void)state;
     w->servers[0].manner = w->servers[1].manner = SLOW;
     for (char name[] = "0/a"; name[2] < 'p'; name[2]++) {

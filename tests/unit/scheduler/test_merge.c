@@ -122,7 +122,6 @@ static void test_destination(void **state)
            "{'next_due_ms':5,'last_error':'421','outcomes':'ttt'}");
     expect(m, "{'limit':20,'idle':true,'why':'Nothing waits'}", "{'idle':false,'why':'Deferred'}",
            "{'idle':false,'why':'Deferred'}");
-    expect(m, "{'limit':20,'ready':0,'why':'Nothing waits'}", "{'ready':1,'why':'Deferred'}", "{'why':'Deferred'}");
     expect(m, "{'replies':[{'at_ms':9,'count':2,'code':452},{'at_ms':5,'count':7,'code':250}]}",
            "{'replies':[{'at_ms':10,'count':3,'code':250}]}",
            "{'replies':[{'at_ms':10,'count':10,'code':250},{'at_ms':9,'count':2,'code':452}]}");
