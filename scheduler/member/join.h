@@ -73,6 +73,8 @@ void sched_join_seeds_are_new(struct join *j, bool yes);
 bool sched_join_may_vote(struct join *j);
 /* It hears no other node, though they may all run. */
 bool sched_join_is_fenced(struct join *j);
+/* It has just refused a member that is too old, which may work on with the others. */
+bool sched_join_meets_old_member(const struct join *j);
 /* Another member has said that the record no longer has this one. */
 bool sched_join_is_gone(const struct join *j);
 

@@ -68,6 +68,8 @@ static void note_level(struct join *j, uint64_t id, uint32_t level)
         if (sched_cluster_by_id(&j->map->c, j->levels[i].id) == NULL)
             at = i;
     }
+    if (level < WIRE_LEVEL_OLDEST)
+        j->old_member_until_ms = pr_clock_now().mono.ms + WIRE_TOO_OLD_MS;
     if (j->levels[at].id != id || j->levels[at].level != level)
         j->levels_changed = true;
     j->levels[at].id = id;
@@ -113,6 +115,8 @@ struct pr_bits sched_join_refused(struct join *j, const struct wire_cluster *c, 
             pr_bits_add(&refused, i);
     return refused;
 }
+
+bool sched_join_meets_old_member(const struct join *j) { return pr_clock_now().mono.ms < j->old_member_until_ms; }
 
 void sched_join_report_old(struct join *j, struct pr_slice name)
 {

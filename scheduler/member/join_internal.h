@@ -24,6 +24,7 @@ struct join {
     uv_timer_t timer;
     bool stopping, failed;
     atomic_bool seeds_are_new, is_gone, levels_changed;
+    _Atomic uint64_t old_member_until_ms; /* monotonic */
     pr_mono next_count, ask_all_until;
     unsigned round;
     bool may_vote; /* as on_standing was last told */

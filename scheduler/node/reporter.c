@@ -108,7 +108,7 @@ static void take_stock(struct reporter *r, const struct wire_cluster *c, pr_mono
     pr_roster_unref(roster);
     ret->recovered = sched_directory_fence(n->directory, c);
     ret->returning = sched_directory_return(n->directory, c, n->identity.id, doubts, now);
-    n->shut_out = (refused && ret->returning) || sched_join_is_fenced(n->join);
+    n->shut_out = (refused && ret->returning) || sched_join_is_fenced(n->join) || sched_join_meets_old_member(n->join);
     if (!refused || !ret->returning || PR_MAX(c->n, doubts.roster) < 2)
         r->admitted = now;
     else if (pr_mono_since(now, r->admitted) >= RECOVERY_SILENT_MS)
