@@ -232,6 +232,7 @@ static void refs_encode(struct wire_encoder *e, const struct wire_msg *m, Postri
 {
     Postrider__Refs *p = frame->cancel;
     p->unless_begun = m->refs.unless_begun;
+    p->goodbye = m->refs.goodbye;
     p->shard = m->refs.shard;
     p->term = m->refs.term;
     p->n_items = m->refs.n;
@@ -241,7 +242,8 @@ static void refs_encode(struct wire_encoder *e, const struct wire_msg *m, Postri
 static int refs_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
 {
     const Postrider__Refs *p = frame->cancel;
-    m->refs = (struct wire_refs){.shard = p->shard, .term = p->term, .n = p->n_items, .unless_begun = p->unless_begun};
+    m->refs = (struct wire_refs){
+        .shard = p->shard, .term = p->term, .n = p->n_items, .unless_begun = p->unless_begun, .goodbye = p->goodbye};
     return pr_wire_get_refs(d->arena, p->items, p->n_items, &m->refs.items);
 }
 

@@ -104,6 +104,7 @@ static void inventory_encode(struct wire_encoder *e, const struct wire_msg *m, P
     p->term = v->term;
     p->boot_id = v->boot_id;
     p->last = v->last;
+    p->goodbye = v->goodbye;
     p->n_items = v->n;
     p->items = PB_ARRAY(e->arena, Postrider__InventoryItem, postrider__inventory_item__init, v->n);
     for (size_t i = 0; i < v->n; i++) {
@@ -122,7 +123,7 @@ static int inventory_decode(struct wire_decoder *d, const Postrider__Frame *fram
         items[i].phase = (enum wire_phase)p->items[i]->phase;
         WIRE_TRY(pr_wire_get_ref(p->items[i]->ref, &items[i].ref));
     }
-    m->inventory = (struct wire_inventory){p->shard, p->term, p->boot_id, p->last, items, p->n_items};
+    m->inventory = (struct wire_inventory){p->shard, p->term, p->boot_id, p->last, items, p->n_items, p->goodbye};
     return 0;
 }
 

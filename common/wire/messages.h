@@ -47,7 +47,7 @@ enum wire_type {
     WIRE_RESULT,     /* D -> N, batch; repeated until acknowledged */
     WIRE_RESULT_ACK, /* N -> D, batch; only after commit */
     WIRE_CANCEL,     /* N -> D */
-    WIRE_INVENTORY,  /* D -> N: the jobs of a shard that this lane has, after HELLO_OK with a new term */
+    WIRE_INVENTORY,  /* D -> N: the jobs of a shard that this lane has, after HELLO_OK with a new term, and when it stops */
     WIRE_BODY_GET,   /* D -> N (bulk socket) */
     WIRE_BODY_CHUNK, /* N -> D (bulk socket) */
     WIRE_GATE_REQ,   /* D -> N: slots that are wanted and in use */
@@ -403,6 +403,7 @@ struct wire_refs { /* RESULT_ACK, CANCEL */
     struct wire_attempt_ref *items;
     size_t n;
     bool unless_begun; /* CANCEL: a transaction that has begun goes on */
+    bool goodbye;      /* RESULT_ACK: answers that of an inventory. The shard's log has no lease of the lane any more */
 };
 
 enum wire_phase { WIRE_PHASE_QUEUED, WIRE_PHASE_STARTED, WIRE_PHASE_DOT, WIRE_PHASE_DONE, WIRE_PHASE_NR };
@@ -419,6 +420,7 @@ struct wire_inventory {
     bool last;
     struct wire_inventory_item *items;
     size_t n;
+    bool goodbye; /* the lane is stopping: it has closed its connections, and refuses every job */
 };
 
 struct wire_body_get {

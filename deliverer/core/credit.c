@@ -30,6 +30,7 @@ struct dlv_account *dlv_account_get(struct dlv_dest *d, struct dlv_shard *s)
     struct dlv_account *a = pr_new(struct dlv_account);
     a->dest = d;
     a->shard = s;
+    s->n_accounts++;
     a->term = s->term;
     a->weight = 1;
     a->served = least == UINT64_MAX ? 0 : least;
@@ -47,6 +48,7 @@ void dlv_account_free(struct dlv_account *a)
     /* Keep the counter, so that it continues if the destination comes back within the term. */
     if (a->received > 0 && a->term == a->shard->term)
         (void)pr_map_put(&a->shard->past, past_key(a->dest, a->shard), (void *)(uintptr_t)(a->received + 1));
+    a->shard->n_accounts--;
     pr_list_remove(&a->of_dest);
     pr_list_remove(&a->changed);
     pr_free(a);
@@ -245,7 +247,7 @@ static void tell(struct dlv_lane *l, struct dlv_account *a)
 {
     uint64_t allowed = a->received + a->share - PR_MIN(a->share, a->in_hand - a->stranded);
     /* Otherwise the next message would be committed as a job, only to be given back. */
-    bool revoked = a->dest->slots == 0 && allowed < a->allowed && l->admission.jobs_per_connection > 1;
+    bool revoked = a->dest->slots == 0 && allowed < a->allowed;
     a->next_allowed = revoked ? allowed : PR_MAX(allowed, a->allowed);
     if (!a->shard->led || a->term != a->shard->term || !(revoked || worth_telling(a, allowed)))
         return;

@@ -118,7 +118,7 @@ void dlv_gate_settle(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
     bool reach = dlv_reach_state(l, d, wants) != d->reach.told;
     bool shrunk = d->acked_seq != d->told_ack && d->told_open > d->slots;
     /* A new gate lends nothing more, and only one message of a rate, until all lanes have acknowledged their grants. */
-    bool awaited = d->acked_seq != d->told_ack && now.ms < d->gate->new_until.ms;
+    bool awaited = d->acked_seq != d->told_ack && (now.ms < d->gate->new_until.ms || l->drained);
     bool feedback = d->told_seq == 0 && has_feedback(d);
     /* The gate lends more when the host has accepted all connections, and they have had successes or hang. */
     bool cramped = wants > d->slots && d->slots > 0 && d->pushback.accepted == d->slots;
@@ -199,6 +199,21 @@ bool dlv_gate_blank(const struct dlv_lane *l, const struct dlv_dest *d)
 {
     return dlv_gate_wants(l, d) == 0 && dest_open(d) == 0 && d->slots == 0 && d->ok == 0 && d->failures == 0 && !d->silence_new &&
            !d->reach.failing && d->reach.told == MAIL_REACH_FINE;
+}
+
+bool dlv_gates_have_lent(const struct dlv_lane *l)
+{
+    for (unsigned i = 0; i < DLV_GATES_MAX; i++) {
+        const struct dlv_gate *g = l->gates[i];
+        if (g != NULL && g->heard && (g->full || g->answered < g->t_seq))
+            return true;
+    }
+    for (const struct pr_list *it = l->all.next; it != &l->all; it = it->next) {
+        const struct dlv_dest *d = pr_list_entry(it, const struct dlv_dest, all);
+        if (d->gate->heard && (d->slots > 0 || d->told_wants > 0 || d->acked_seq != d->told_ack))
+            return true;
+    }
+    return false;
 }
 
 static size_t fill_table(struct dlv_lane *l, const struct dlv_gate *g, struct dlv_want *items, size_t max, pr_mono now)

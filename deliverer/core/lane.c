@@ -92,6 +92,24 @@ void dlv_lane_drain(struct dlv_lane *l)
     }
 }
 
+void dlv_lane_released(struct dlv_lane *l, uint32_t shard, uint64_t term)
+{
+    struct dlv_shard *s = shard < l->shards_end ? l->shards[shard] : NULL;
+    if (s != NULL && term == s->term) /* a later leader may have had credit */
+        s->released = true;
+}
+
+/* A shard without a leader is worth waiting for only if it has lately had mail for this lane. */
+bool dlv_lane_may_leave(const struct dlv_lane *l)
+{
+    for (unsigned i = 0; i < l->shards_end; i++) {
+        const struct dlv_shard *s = l->shards[i];
+        if (s != NULL && !s->released && (s->led || s->n_accounts > 0 || !pr_list_empty(&s->jobs)))
+            return false;
+    }
+    return !dlv_gates_have_lent(l);
+}
+
 void dlv_lane_lost(struct dlv_lane *l, uint32_t node)
 {
     for (unsigned i = 0; i < l->shards_end; i++) {

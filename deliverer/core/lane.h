@@ -151,6 +151,10 @@ void dlv_lane_resolver_busy(struct dlv_lane *l, bool busy);
 struct pr_slice dlv_lane_over_share(const struct dlv_lane *l);
 /* Accepts no new work: unstarted jobs are given back, and the lane wants no more slots. */
 void dlv_lane_drain(struct dlv_lane *l);
+/* The shard's leader has answered the goodbye of the drained lane. */
+void dlv_lane_released(struct dlv_lane *l, uint32_t shard, uint64_t term);
+/* False: if the drained lane ended now, a shard might wait for its jobs, or a gate for its slots. */
+bool dlv_lane_may_leave(const struct dlv_lane *l);
 
 /* There is a new connection to a node, with a new HELLO: for the shards it leads, credit counts from zero and
  * inventories are due again. Other shards are not affected. */

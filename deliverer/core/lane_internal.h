@@ -49,8 +49,10 @@ struct dlv_shard {
     uint32_t node; /* the node that claimed this term; valid while led */
     bool led;      /* its leader has spoken to this lane in this term */
     bool silent;   /* the leader has not spoken for self_ms */
+    bool released; /* a leader has answered the goodbye */
     pr_mono contact;
     uint64_t retry_ms;
+    size_t n_accounts;
     struct pr_map past; /* jobs received in this term for destinations dropped since: hash -> count + 1 */
     struct pr_map lines;   /* number -> its last job */
     struct pr_list jobs;   /* of_shard, any phase */
@@ -306,6 +308,8 @@ uint32_t dlv_gate_wants(const struct dlv_lane *l, const struct dlv_dest *d);
 bool dlv_gate_blank(const struct dlv_lane *l, const struct dlv_dest *d);
 void dlv_gate_settle(struct dlv_lane *l, struct dlv_dest *d, pr_mono now);
 /* Puts the destination into the next request, so that the gate answers for it. */
+/* A gate that can be asked has yet to take back slots of the lane. */
+bool dlv_gates_have_lent(const struct dlv_lane *l);
 void dlv_gate_ask(struct dlv_dest *d);
 
 #endif

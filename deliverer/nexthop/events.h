@@ -27,6 +27,7 @@
  *   proxy_hangs_up     warn   source proxy                         several hosts in a row end the connection before the greeting
  *   lane_up            info   lane session                         the scheduler has registered the lane
  *   lane_lost          warn   lane                                 the scheduler is silent, or messages were lost: a new session begins
+ *   goodbye_unanswered warn   lane                                 it stops without the answer of a shard, whose mail may wait for queue.hold_time
  *   job_malformed      error  lane shard                           a job that does not decode
  *   decompression_failed  warn  id what                          a content or dictionary arrived damaged: the scheduler decompresses the message
  *   journal_recovered  warn   records                              transactions of a process that died, reported now
@@ -60,6 +61,7 @@
 #define EV_PROXY_HANGS_UP "proxy_hangs_up"
 #define EV_LANE_UP "lane_up"
 #define EV_LANE_LOST "lane_lost"
+#define EV_GOODBYE_UNANSWERED "goodbye_unanswered"
 #define EV_VERSION_REFUSED "node_version_refused"
 #define EV_JOB_MALFORMED "job_malformed"
 #define EV_DECOMPRESSION_FAILED "decompression_failed"

@@ -5,8 +5,9 @@
  * timer.
  *
  * Stopping: 1. The lane is drained: unstarted jobs are given back at once, and nothing new starts. 2. Running
- * transactions may finish, for at most STOP_RUNNING_MS. 3. Their results are acknowledged, for at most STOP_ACKS_MS. 4.
- * The rest is cut; sockets, resolver and handles close; the loop ends by itself. */
+ * transactions may finish, for at most STOP_RUNNING_MS; then all connections are closed. 3. The lane says goodbye to the
+ * shards, and stays until they have stored its results and taken back all other jobs, and the gates its slots, for at most
+ * STOP_GOODBYE_MS. 4. Sockets, resolver and handles close; the loop ends by itself. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/filter/content/checks.h"
@@ -39,7 +40,8 @@
 
 enum {
     STOP_RUNNING_MS = 35000, /* longest time for running transactions after a request to stop */
-    STOP_ACKS_MS = 5000,     /* longest time for the acknowledgement of their results */
+    STOP_ACKS_MS = 5000,     /* longest time for the acknowledgement of notes, and of results that have no lease */
+    STOP_GOODBYE_MS = 15000, /* it outlasts an election */
 };
 enum { SECOND_MS = 1000, DNS_TIMEOUT_MS = 2000, DNS_TRIES = 3, DNS_CACHE = 20000, HANDSHAKES_BEHIND = 128 };
 
@@ -51,6 +53,7 @@ struct lane_thread {
     uv_prepare_t prepare;
     uv_timer_t timer;
     pr_mono timer_due, next_second, stop_deadline, drained_at;
+    bool has_cut;
     bool has_ended; /* atomic */
 };
 
@@ -205,10 +208,21 @@ static void maybe_stopped(struct dlv_worker *w, pr_mono now)
         return;
     if (own(w)->drained_at.ms == 0)
         own(w)->drained_at = now;
-    bool acks = (c.done > 0 || dlv_notes_open(w->notes)) && w->links->n_registered > 0 && pr_mono_since(now, own(w)->drained_at) < STOP_ACKS_MS;
-    bool goodbyes = c.connections > 0 && pr_mono_since(now, own(w)->drained_at) < SECOND_MS;
-    if (!acks && !goodbyes)
-        close_all(w);
+    uint64_t waited_ms = pr_mono_since(now, own(w)->drained_at);
+    if (c.connections == 0) {
+        dlv_links_say_goodbye(w, now);
+    } else if (!own(w)->has_cut && (c.started > 0 || waited_ms >= SECOND_MS)) { /* QUIT has had its time */
+        own(w)->has_cut = true;
+        cut_all(w);
+        dlv_worker_touch(w);
+    }
+    bool acks = (c.done > 0 || dlv_notes_open(w->notes)) && w->links->n_registered > 0 && waited_ms < STOP_ACKS_MS;
+    bool awaited = c.connections > 0 || !dlv_lane_may_leave(w->lane);
+    if (acks || (awaited && waited_ms < STOP_GOODBYE_MS))
+        return;
+    if (awaited)
+        pr_warn(w->node->log, EV_GOODBYE_UNANSWERED, PR_U("lane", w->index));
+    close_all(w);
 }
 
 static void on_turn(uv_prepare_t *p)

@@ -237,7 +237,7 @@ void sched_demand_lane_down(struct sched *s, struct lane *l)
 void sched_lane_sources(struct sched *s, struct pr_now now, uint32_t lane, struct pr_slice names)
 {
     struct lane *l = pr_map_get(&s->lanes_by_id, lane);
-    if (l == NULL || pr_slice_eq(names, pr_buf_slice(&l->demand.names)))
+    if (l == NULL || l->leaving || pr_slice_eq(names, pr_buf_slice(&l->demand.names)))
         return;
     sched_step_begin(s, now);
     forget_sources(l);
@@ -352,6 +352,8 @@ static void add_second_lane(struct sched *s)
 {
     struct dest_demand *m = pr_list_entry(pr_list_pop_front(&s->demands.fresh), struct dest_demand, link);
     pr_list_push_back(&s->demands.waiting, &m->link);
+    if (m->dest->backlog == 0) /* its jobs only wait for the log */
+        return;
     m->at_least = PR_MAX(m->at_least, 2U);
     sched_dest_touch(s, m->dest);
     sched_dispatch(s, m->dest); /* slow lanes may have credit */
@@ -362,7 +364,7 @@ static uint32_t widen_first(struct sched *s, struct pr_list *list)
 {
     struct dest *d = pr_list_entry(list->next, struct dest_demand, link)->dest;
     uint32_t before = d->demand->n_told;
-    bool held_here = d->suspended || s->active >= s->cfg.inflight_max;
+    bool held_here = d->backlog == 0 || d->suspended || s->active >= s->cfg.inflight_max;
     wait_in(s, d, &s->demands.starving);
     end_others_first(s, d);
     if (held_here || before == s->demands.n_lanes)

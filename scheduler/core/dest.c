@@ -164,12 +164,21 @@ void sched_queue_release(struct sched *s, struct queue *q)
     pr_free(q);
 }
 
+/* A lane gives its slot back when it hears that nothing waits. So the last jobs count until they have been sent,
+ * however long their ISSUE records take. */
+static bool only_issues(const struct dest *d) { return d->backlog == 0 && d->issuing > 0; }
+
 static uint32_t reportable(const struct dest *d)
 {
+    if (only_issues(d))
+        return d->demand == NULL ? 0 : PR_MIN(d->issuing, PR_MAX(d->reported, 1U));
     return d->backlog > SCHED_BACKLOG_MAX ? SCHED_BACKLOG_MAX : (uint32_t)d->backlog;
 }
 
-static bool is_urgent(const struct dest *d) { return !pr_list_empty(&d->classes[MAIL_CLASS_TRANSACTIONAL].queues); }
+static bool is_urgent(const struct dest *d)
+{
+    return only_issues(d) ? d->reported_urgent : !pr_list_empty(&d->classes[MAIL_CLASS_TRANSACTIONAL].queues);
+}
 
 struct sched_demand_marks sched_demand_marks(const struct sched *s, const struct sched_dest_ref *dest)
 {
@@ -220,7 +229,7 @@ void sched_demand_flush(struct sched *s)
         } else {
             pr_list_remove(&d->quiet);
         }
-        if (b > 0)
+        if (d->backlog > 0)
             sched_demand_adjust(s, d);
     }
 }

@@ -191,6 +191,7 @@ struct dest {
     struct pr_list credits;  /* those with jobs available */
     uint64_t avail;
     uint32_t active;         /* proposed, issuing, in flight */
+    uint32_t issuing;
     uint32_t held;
     uint32_t n_flows;
     uint32_t mailing;        /* see sched_demand_marks */
@@ -229,6 +230,7 @@ struct lane {
     uint32_t jobs_max;
     uint32_t active;
     bool draining;
+    bool leaving;        /* it has said goodbye */
     bool late, slow;     /* see sched_lane_delayed */
     bool inventoried;    /* its inventory has arrived on this connection */
     struct pr_list jobs; /* proposed, issuing, in flight, committing */
@@ -410,6 +412,8 @@ void sched_refused_wake(struct sched *s);
 void sched_credit_update(struct credit *c);
 /* NULL: the lane has given none. */
 struct credit *sched_credit_find(const struct sched *s, const struct lane *l, const struct dest *d);
+/* It gets no more jobs on this connection. */
+void sched_lane_drain(struct lane *l);
 void sched_credit_block(struct sched *s, struct lane *l, struct dest *d);
 void sched_credit_unblock(struct credit *c);
 void sched_credits_unblock(struct sched *s);

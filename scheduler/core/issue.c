@@ -105,7 +105,7 @@ void sched_issue_done(struct sched *s, struct pr_now now, const struct sched_ref
         issue_refused(s, j);
     } else if (j != NULL) {
         struct lane *l = j->lane;
-        if (l->connection != j->connection) {
+        if (l->connection != j->connection || l->leaving) {
             sched_job_release(s, j, false); /* it was never sent */
         } else if (is_suspended(j) || is_rerouted(j)) {
             struct dest *d = j->dest;
@@ -169,14 +169,10 @@ void sched_returned(struct sched *s, struct pr_now now, uint32_t lane, const str
         struct job *j = sched_job_find(s, refs[i].msg_id, refs[i].group);
         if (j == NULL || j->attempt_id != refs[i].attempt_id || j->state != SCHED_INFLIGHT || j->lane != l)
             continue;
-        if (reason == SCHED_RETURN_NO_SLOT) {
+        if (reason == SCHED_RETURN_NO_SLOT)
             sched_credit_block(s, l, j->dest);
-        } else if (!l->draining) {
-            l->draining = true;
-            struct pr_list *it, *tmp;
-            pr_list_foreach(it, tmp, &l->credits)
-                sched_credit_update(pr_list_entry(it, struct credit, of_lane));
-        }
+        else
+            sched_lane_drain(l);
         s->n_returned++;
         sched_job_release(s, j, false);
     }

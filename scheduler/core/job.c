@@ -141,6 +141,8 @@ static void leave(struct sched *s, struct job *j)
         j->flow->ring_n--;
         s->ready_bytes -= j->size_bytes;
     }
+    if (from == SCHED_ISSUING && --j->dest->issuing < j->dest->reported)
+        sched_dest_touch(s, j->dest);
     if (job_active(from)) {
         s->active--;
         sched_share_job_ends(s, j->flow->tenant->whole);
@@ -181,6 +183,7 @@ static void enter(struct sched *s, struct job *j, enum sched_where to, struct la
         s->active_bytes += j->size_bytes;
         lane->active++;
         j->dest->active++;
+        j->dest->issuing += to == SCHED_ISSUING;
         j->dest->group->busy++;
         pr_list_push_back(&lane->jobs, &j->link);
         break;

@@ -7,6 +7,7 @@
  *     the lane refuses jobs of older terms. With another boot id the process is gone; the results in its journal came
  *     first;
  *   - no inventory within the hold time: the job is ready then.
+ * After a goodbye they are held too, for the inventory that comes with it.
  * Leases found at takeover are held in the same way. In quotas a held job counts only as long as the gate counts its connection. */
 #include "scheduler/core/internal.h"
 
@@ -160,7 +161,7 @@ void sched_credit(struct sched *s, struct pr_now now, uint32_t lane, struct pr_s
     sched_step_end(s);
 }
 
-static void sched_lane_disconnect(struct sched *s, struct lane *l)
+static void hold_jobs(struct sched *s, struct lane *l)
 {
     struct pr_list *it, *tmp;
     pr_list_foreach(it, tmp, &l->jobs) {
@@ -169,13 +170,19 @@ static void sched_lane_disconnect(struct sched *s, struct lane *l)
         if (j->state == SCHED_INFLIGHT)
             sched_job_move(s, j, SCHED_HELD, l);
     }
+    hold(s, l);
+}
+
+static void sched_lane_disconnect(struct sched *s, struct lane *l)
+{
+    struct pr_list *it, *tmp;
+    hold_jobs(s, l);
     pr_list_foreach(it, tmp, &l->credits)
         credit_free(s, pr_list_entry(it, struct credit, of_lane));
     pr_map_fini(&l->past); /* the next connection counts from zero */
     sched_demand_lane_down(s, l);
     (void)pr_map_del(&s->lanes_by_id, l->connection);
     l->connection = 0;
-    hold(s, l);
 }
 
 void sched_lane_up(struct sched *s, struct pr_now now, uint32_t lane, uint64_t holder, uint64_t boot_id, uint32_t jobs_max)
@@ -188,7 +195,7 @@ void sched_lane_up(struct sched *s, struct pr_now now, uint32_t lane, uint64_t h
     l->connection = lane;
     l->boot_id = boot_id;
     l->jobs_max = jobs_max;
-    l->draining = false;
+    l->draining = l->leaving = false;
     l->inventoried = false;
     (void)pr_map_put(&s->lanes_by_id, lane, l);
     sched_demand_lane_up(s, l);
@@ -203,6 +210,35 @@ void sched_lane_down(struct sched *s, struct pr_now now, uint32_t lane)
     if (l != NULL)
         sched_lane_disconnect(s, l);
     sched_step_end(s);
+}
+
+void sched_lane_drain(struct lane *l)
+{
+    struct pr_list *it, *tmp;
+    if (l->draining)
+        return;
+    l->draining = true;
+    pr_list_foreach(it, tmp, &l->credits)
+        sched_credit_update(pr_list_entry(it, struct credit, of_lane));
+}
+
+void sched_lane_goodbye(struct sched *s, struct pr_now now, uint32_t lane)
+{
+    sched_step_begin(s, now);
+    struct lane *l = pr_map_get(&s->lanes_by_id, lane);
+    if (l != NULL && !l->leaving) {
+        l->leaving = true;
+        sched_lane_drain(l);
+        sched_demand_lane_down(s, l);
+        hold_jobs(s, l);
+    }
+    sched_step_end(s);
+}
+
+bool sched_lane_has_jobs(const struct sched *s, uint32_t lane)
+{
+    const struct lane *l = pr_map_get(&s->lanes_by_id, lane);
+    return l != NULL && !(pr_list_empty(&l->jobs) && pr_list_empty(&l->held));
 }
 
 static void inventory_item(struct sched *s, struct lane *l, const struct sched_inventory_item *item)

@@ -214,6 +214,10 @@ void sched_propose_abort(struct sched *s, struct pr_now now, const struct sched_
 void sched_lane_up(struct sched *s, struct pr_now now, uint32_t lane, uint64_t holder, uint64_t boot_id, uint32_t jobs_max);
 /* The connection is lost or silent. Its jobs are held until the holder's inventory, but at most for hold_time. */
 void sched_lane_down(struct sched *s, struct pr_now now, uint32_t lane);
+/* The lane is stopping, and refuses every job from now on. Its inventory must follow: what that lacks is ready at once. */
+void sched_lane_goodbye(struct sched *s, struct pr_now now, uint32_t lane);
+/* In any state in which the store has, or may get, a lease for it. */
+bool sched_lane_has_jobs(const struct sched *s, uint32_t lane);
 /* A total since sched_lane_up. The latest value counts, and may be lower than the one before. */
 void sched_credit(struct sched *s, struct pr_now now, uint32_t lane, struct pr_slice destination, struct pr_slice pool,
                   uint64_t jobs_allowed);

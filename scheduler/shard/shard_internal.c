@@ -58,7 +58,7 @@ void sched_shard_cancel(void *data, uint32_t lane_id, const struct sched_ref *re
     struct shard *s = data;
     struct lane_facts *lane = pr_map_get(&s->lanes, lane_id);
     struct wire_attempt_ref item = {ref->msg_id, ref->group, ref->attempt_id};
-    struct wire_msg m = {.type = WIRE_CANCEL, .refs = {s->o.id, s->term, &item, 1, false}};
+    struct wire_msg m = {.type = WIRE_CANCEL, .refs = {s->o.id, s->term, &item, .n = 1}};
     if (lane != NULL)
         sched_bus_post_add(sched_shard_out(s), &lane->control, &m);
 }

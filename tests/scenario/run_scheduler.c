@@ -159,6 +159,8 @@ static void ev_inventory(struct run *r)
     size_t n = word(r, "attempt").ptr != NULL;
     if (n > 0)
         item.ref = attempt(r);
+    if (flag(r, "goodbye"))
+        sched_lane_goodbye(r->sched, r->now, (uint32_t)num_or(r, "lane", 1));
     sched_inventory(r->sched, r->now, (uint32_t)num_or(r, "lane", 1), &item, n, flag(r, "last"));
 }
 

@@ -13,6 +13,7 @@ struct dlv_links {
     struct pr_bits further; /* those beyond the homes that have had a leader, until they retire */
     uint32_t n_homes;       /* 0: not known yet */
     unsigned n_registered;  /* atomic */
+    bool leaving;           /* inventories say goodbye */
 };
 
 void dlv_links_new(struct dlv_worker *w);
@@ -34,5 +35,8 @@ void dlv_link_on_message(void *data, struct pr_link *l, bool bulk, const struct 
 
 /* link_out.c: sends all results, inventories, credits and requests that are due. */
 void dlv_links_flush(struct dlv_worker *w, pr_mono now);
+/* For a drained lane without connections. Each shard's leader gets an inventory with a goodbye, and so does its
+ * successor. */
+void dlv_links_say_goodbye(struct dlv_worker *w, pr_mono now);
 
 #endif

@@ -140,6 +140,8 @@ static void dispatch_control(struct dlv_worker *w, const struct pr_link *l, cons
     case WIRE_RESULT_ACK:
         dlv_lane_contact(w->lane, m->refs.shard, m->refs.term, now);
         dlv_jobs_acknowledged(w, &m->refs);
+        if (m->refs.goodbye)
+            dlv_lane_released(w->lane, m->refs.shard, m->refs.term);
         break;
     case WIRE_CANCEL:
         on_cancel(w, &m->refs);

@@ -137,7 +137,8 @@ static void send_inventory(struct dlv_worker *w, struct pr_link *l, uint32_t sha
                          .inventory = {.shard = shard,
                                        .term = dlv_lane_term(w->lane, shard),
                                        .boot_id = w->node->boot_id,
-                                       .items = items}};
+                                       .items = items,
+                                       .goodbye = w->links->leaving}};
     struct dlv_job *job = NULL;
     while ((job = dlv_lane_shard_next(w->lane, shard, job)) != NULL) {
         if (m.inventory.n == BATCH) {
@@ -226,4 +227,14 @@ void dlv_links_flush(struct dlv_worker *w, pr_mono now)
     flush_inventories(w);
     flush_credits(w);
     flush_gates(w, now);
+}
+
+void dlv_links_say_goodbye(struct dlv_worker *w, pr_mono now)
+{
+    if (w->links->leaving)
+        return;
+    w->links->leaving = true;
+    for (uint32_t shard = 0; shard < WIRE_SHARDS_MAX; shard++)
+        pr_bits_add(&w->links->owed, shard);
+    dlv_links_flush(w, now);
 }

@@ -1,6 +1,9 @@
 /* The deliverers' lanes that may have connection slots of this shard's gate, by holder id. The list is stored in the
  * shard, so that the gate of a new leader knows whom to wait for. The gate hears of a lane only after its record is
- * committed. A lane that did not come back before its slots must have expired is left out with the next change. */
+ * committed. A lane that did not come back before its slots must have expired is left out with the next change.
+ *
+ * A lane enters the list with its inventory, and leaves it with its goodbye. Being connected is not enough: a new leader
+ * still counts a lane as connected that ended a few seconds ago. */
 #include "scheduler/shard/limits/shard_members.h"
 
 #include "common/base/alloc.h"
@@ -15,9 +18,19 @@ enum { MEMBERS_MAX = 4096 };
 
 struct shard_members {
     struct pr_map gone;          /* holder -> when it was lost (monotonic ms) */
+    struct pr_map heard;         /* holder -> enum heard; of connected lanes, in this term */
     size_t open;                 /* number of records not yet committed */
     SHARD_ARRAY(uint32_t) again; /* lanes whose record was not accepted; nothing else would propose it again */
 };
+
+enum heard { HEARD_NOTHING, HEARD_INVENTORY, HEARD_GOODBYE };
+
+static enum heard heard_of(const struct shard *s, uint64_t holder)
+{
+    return (enum heard)(uintptr_t)pr_map_get(&s->members->heard, holder);
+}
+
+static uint64_t holder_of(const struct lane_facts *l) { return sched_shard_holder(pr_slice(l->node, l->node_len), l->lane); }
 
 static size_t read_members(struct shard *s, uint64_t *out, size_t max)
 {
@@ -43,6 +56,8 @@ static void start_gate(struct shard *s)
     p->members = pr_calloc(MEMBERS_MAX, sizeof *p->members);
     p->n_members = read_members(s, p->members, MEMBERS_MAX);
     s->members->again.n = 0;
+    pr_map_fini(&s->members->heard);
+    pr_map_init(&s->members->heard, 0);
     sched_shard_suspend_lead(s, p);
     sched_shard_silences_lead(s, p);
     sched_shard_learned_read(s, &p->learned);
@@ -53,7 +68,7 @@ static bool is_connected(struct shard *s, uint64_t holder)
 {
     size_t it = 0;
     for (const struct lane_facts *l; (l = sched_shard_next_deliverer(s, &it)) != NULL;)
-        if (sched_shard_holder(pr_slice(l->node, l->node_len), l->lane) == holder)
+        if (holder_of(l) == holder)
             return true;
     return false;
 }
@@ -79,15 +94,16 @@ static void add_member(struct pr_buf *out, uint64_t holder)
         pr_buf_le64(out, holder);
 }
 
-/* Writes the new list. It contains all connected lanes, because this record replaces others that may still be on their
- * way to the log, and all recorded lanes that may still have slots. */
+/* Writes the new list. It contains all lanes that have been heard, because this record replaces others that may still be
+ * on their way to the log, and all recorded lanes that may still have slots. */
 static void next_members(struct shard *s, const uint64_t *known, size_t n, struct pr_buf *out)
 {
     size_t it = 0;
     for (const struct lane_facts *l; (l = sched_shard_next_deliverer(s, &it)) != NULL;)
-        add_member(out, sched_shard_holder(pr_slice(l->node, l->node_len), l->lane));
+        if (heard_of(s, holder_of(l)) == HEARD_INVENTORY)
+            add_member(out, holder_of(l));
     for (size_t i = 0; i < n; i++)
-        if (may_have_slots(s, known[i]))
+        if (heard_of(s, known[i]) != HEARD_GOODBYE && may_have_slots(s, known[i]))
             add_member(out, known[i]);
 }
 
@@ -101,20 +117,17 @@ static void record_ended(struct shard *s, void *data, int error)
         *SHARD_APPEND(s->members->again) = lane_id;
 }
 
-static void lane_up(struct shard *s, const struct lane_facts *lane)
+/* After a goodbye the gate hears of the lane too: it may be waiting for it, and the lane asks for no slots. */
+static void record(struct shard *s, const struct lane_facts *lane)
 {
-    if (s->o.id >= s->o.n_homes) /* it has no gate */
-        return;
     uint64_t *known = pr_calloc(MEMBERS_MAX, sizeof *known);
-    uint64_t holder = sched_shard_holder(pr_slice(lane->node, lane->node_len), lane->lane);
     size_t n = read_members(s, known, MEMBERS_MAX);
     struct pr_buf value = {0};
-    bool found = false;
-    (void)pr_map_del(&s->members->gone, holder);
+    bool found = false, belongs = heard_of(s, holder_of(lane)) == HEARD_INVENTORY;
     for (size_t i = 0; i < n; i++)
-        found = found || known[i] == holder;
+        found = found || known[i] == holder_of(lane);
     /* Only if no record is under way, because that one might not contain the lane. */
-    if (found && s->members->open == 0) {
+    if (found == belongs && s->members->open == 0) {
         tell_bus(s, lane->lane_id);
     } else {
         static const struct waiter_ops ops = {.size = sizeof lane->lane_id, .ended = record_ended};
@@ -128,10 +141,20 @@ static void lane_up(struct shard *s, const struct lane_facts *lane)
     pr_free(known);
 }
 
+void sched_shard_member_heard(struct shard *s, uint32_t lane_id, bool goodbye)
+{
+    const struct lane_facts *lane = pr_map_get(&s->lanes, lane_id);
+    if (lane == NULL || s->o.id >= s->o.n_homes) /* only a home has a gate */
+        return;
+    (void)pr_map_del(&s->members->gone, holder_of(lane));
+    (void)pr_map_put(&s->members->heard, holder_of(lane), (void *)(uintptr_t)(goodbye ? HEARD_GOODBYE : HEARD_INVENTORY));
+    record(s, lane);
+}
+
 void sched_shard_member_down(struct shard *s, const struct lane_facts *lane)
 {
-    uint64_t holder = sched_shard_holder(pr_slice(lane->node, lane->node_len), lane->lane);
-    (void)pr_map_put(&s->members->gone, holder, (void *)(uintptr_t)(pr_clock_now().mono.ms | 1));
+    (void)pr_map_del(&s->members->heard, holder_of(lane));
+    (void)pr_map_put(&s->members->gone, holder_of(lane), (void *)(uintptr_t)(pr_clock_now().mono.ms | 1));
 }
 
 static void second(struct shard *s)
@@ -139,16 +162,21 @@ static void second(struct shard *s)
     for (size_t i = 0; i < s->members->again.n; i++) {
         const struct lane_facts *lane = pr_map_get(&s->lanes, s->members->again.items[i]);
         if (lane != NULL)
-            lane_up(s, lane);
+            record(s, lane);
     }
     s->members->again.n = 0;
 }
 
-static void init(struct shard *s) { pr_map_init(&s->members->gone, pr_rng_next(&s->rng)); }
+static void init(struct shard *s)
+{
+    pr_map_init(&s->members->gone, pr_rng_next(&s->rng));
+    pr_map_init(&s->members->heard, 0);
+}
 
 static void fini(struct shard *s)
 {
     pr_map_fini(&s->members->gone);
+    pr_map_fini(&s->members->heard);
     pr_free(s->members->again.items);
 }
 
@@ -158,5 +186,4 @@ const struct shard_part sched_shard_members_part = {
     .fini = fini,
     .taken_over = start_gate,
     .second = second,
-    .lane_up = lane_up,
 };

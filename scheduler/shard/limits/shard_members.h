@@ -6,5 +6,7 @@
 
 /* Call it on followers too. */
 void sched_shard_member_down(struct shard *s, const struct lane_facts *lane);
+/* The leader has got the lane's inventory. */
+void sched_shard_member_heard(struct shard *s, uint32_t lane_id, bool goodbye);
 
 #endif

@@ -9,6 +9,7 @@
 #include "common/sys/in_hand.h"
 #include "scheduler/shard/limits/shard_schedules.h"
 #include "scheduler/shard/limits/shard_blocked.h"
+#include "scheduler/shard/limits/shard_members.h"
 #include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/shard/limits/shard_warmup.h"
 #include "scheduler/shard/mail/shard_backlog.h"
@@ -31,8 +32,16 @@ struct ref_list {
     SHARD_ARRAY(struct wire_attempt_ref) refs;
 };
 
+/* It is answered when the log has no lease of the lane, so that no later leader can wait for it. */
+struct goodbye {
+    struct peer peer;
+    bool is_clear;    /* the core has no job of the lane, */
+    uint64_t entries; /* and the releases are among so many entries */
+};
+
 struct shard_results {
     SHARD_ARRAY(struct ref_list) acks;
+    SHARD_ARRAY(struct goodbye) goodbyes;
 };
 
 static void acknowledge(struct shard *s, const struct peer *to, const struct sched_ref *ref)
@@ -55,7 +64,7 @@ static void flush_acks(struct shard *s)
         for (size_t at = 0; at < l->refs.n; at += WIRE_BATCH_MAX) {
             struct wire_msg m = {
                 .type = WIRE_RESULT_ACK,
-                .refs = {s->o.id, s->term, l->refs.items + at, PR_MIN(l->refs.n - at, (size_t)WIRE_BATCH_MAX), false}};
+                .refs = {s->o.id, s->term, l->refs.items + at, .n = PR_MIN(l->refs.n - at, (size_t)WIRE_BATCH_MAX)}};
             sched_bus_post_add(sched_shard_out(s), &l->peer, &m);
         }
         pr_free(l->refs.items);
@@ -63,8 +72,37 @@ static void flush_acks(struct shard *s)
     s->results->acks.n = 0;
 }
 
+static bool is_answerable(struct shard *s, struct goodbye *g)
+{
+    if (sched_lane_has_jobs(s->sched, g->peer.lane_id) || sched_shard_again_count(s) > 0) {
+        g->is_clear = false;
+    } else if (!g->is_clear) {
+        g->is_clear = true;
+        g->entries = sched_shard_entries_begun(s);
+    }
+    return g->is_clear && sched_shard_entries_ended(s) >= g->entries;
+}
+
+static void flush(struct shard *s)
+{
+    size_t left = 0;
+    flush_acks(s);
+    for (size_t i = 0; s->leading && i < s->results->goodbyes.n; i++) {
+        struct goodbye *g = &s->results->goodbyes.items[i];
+        const struct wire_msg m = {.type = WIRE_RESULT_ACK, .refs = {s->o.id, s->term, .goodbye = true}};
+        if (pr_map_get(&s->lanes, g->peer.lane_id) == NULL)
+            continue;
+        if (is_answerable(s, g))
+            sched_bus_post_add(sched_shard_out(s), &g->peer, &m);
+        else
+            s->results->goodbyes.items[left++] = *g;
+    }
+    s->results->goodbyes.n = left;
+}
+
 static void fini(struct shard *s)
 {
+    pr_free(s->results->goodbyes.items);
     for (size_t i = 0; i < s->results->acks.n; i++)
         pr_free(s->results->acks.items[i].refs.items);
     pr_free(s->results->acks.items);
@@ -330,7 +368,7 @@ static void on_result(struct shard *s, const struct peer *from, const struct wir
         return;
     }
     bool aborted = w.n_pending > 0 && w.n_open == w.n_aborted;
-    bool unreached = w.n_pending > 0 && sched_shard_result_unreached(s, in);
+    bool unreached = w.n_pending > 0 && sched_shard_result_unreached(in);
     struct sched_result r = {.ref = ref,
                              .lane = from->lane_id,
                              .pending_left = w.n_pending > 0,
@@ -441,7 +479,13 @@ void sched_shard_on_inventory(struct shard *s, const struct peer *from, const st
         items[i] = (struct sched_inventory_item){
             .ref = {m->items[i].ref.msg_id, m->items[i].ref.group, m->items[i].ref.attempt_id},
             .done = m->items[i].phase == WIRE_PHASE_DONE};
+    if (m->goodbye)
+        sched_lane_goodbye(s->sched, sched_shard_now(s), from->lane_id);
     sched_inventory(s->sched, sched_shard_now(s), from->lane_id, items, m->n, m->last);
+    if (m->last)
+        sched_shard_member_heard(s, from->lane_id, m->goodbye);
+    if (m->last && m->goodbye)
+        *SHARD_APPEND(s->results->goodbyes) = (struct goodbye){.peer = *from};
 }
 
-const struct shard_part sched_shard_results_part = {SHARD_STATE(results), .fini = fini, .flush = flush_acks};
+const struct shard_part sched_shard_results_part = {SHARD_STATE(results), .fini = fini, .flush = flush};

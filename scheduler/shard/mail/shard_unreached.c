@@ -13,9 +13,8 @@ static bool is_unreached(uint16_t code, struct pr_slice status, struct pr_slice 
            (pr_slice_eq_str(status, "4.4.2") && pr_slice_iends(text, PR_SLICE_LIT("the greeting")));
 }
 
-bool sched_shard_result_unreached(const struct shard *s, const struct wire_result *r)
+bool sched_shard_result_unreached(const struct wire_result *r)
 {
-    (void)s;
     if (r->n_rcpts == 0 || r->stage > MAIL_STAGE_EHLO)
         return false;
     const struct wire_rcpt_result *first = &r->rcpts[0];

@@ -4,7 +4,7 @@
 
 #include "scheduler/shard/shard_internal.h"
 
-bool sched_shard_result_unreached(const struct shard *s, const struct wire_result *r);
+bool sched_shard_result_unreached(const struct wire_result *r);
 /* For struct sched_actions. */
 bool sched_shard_row_unreached(void *data, const struct sched_row *row);
 bool sched_shard_flow_routed(void *data, uint32_t flow);

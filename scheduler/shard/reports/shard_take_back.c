@@ -69,7 +69,7 @@ static struct wire_refs *recall_for(struct shard *s, const struct lane_facts *la
     }
     struct wire_attempt_ref *items = pr_arena_alloc(&s->turn, WIRE_BATCH_MAX * sizeof *items);
     struct recall *r = SHARD_APPEND(t->recalls);
-    *r = (struct recall){lane, {s->o.id, s->term, items, 0, unless_begun}};
+    *r = (struct recall){lane, {s->o.id, s->term, items, .unless_begun = unless_begun}};
     return &r->refs;
 }
 

@@ -240,6 +240,8 @@ static void test_a_second_without_a_job_doubles_the_lanes(void **state)
     pass(f, 4000);
     assert_int_equal(count(f->told[0]), LANES);
     shell_credit(&f->shell, lane, "0", 2);
+    for (size_t i = 0; i < f->shell.n_issues; i++)
+        sched_issue_done(f->shell.sched, f->shell.now, &f->shell.issues[i].ref, true);
     pass(f, 200);
     assert_int_equal(f->told[0], 0);
     shell_file(&f->shell, 1, 3, f->shell.now.wall.ms, 100);

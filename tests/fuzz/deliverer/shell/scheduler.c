@@ -152,7 +152,7 @@ static void on_result(struct wire_result *result)
     }
     m->attempts++;
     m->signatures = result->signed_as.len > 0 ? result->signed_as : m->signatures;
-    tell(&(struct wire_msg){.type = WIRE_RESULT_ACK, .refs = {0, TERM, &result->ref, 1, false}});
+    tell(&(struct wire_msg){.type = WIRE_RESULT_ACK, .refs = {0, TERM, &result->ref, .n = 1}});
 }
 
 static void on_gate_request(const struct wire_gate_req *request)
