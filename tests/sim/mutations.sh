@@ -184,9 +184,7 @@ change "a result that was partly delivered counts as none" scheduler/shard/mail/
 change "a lease that could not be released is forgotten" scheduler/shard/mail/shard_repeat.c '.failed = failed}' '.failed = false ? failed : NULL}' \
     sim_cluster --stories --story full-log --seeds 5
 change "members of the gate overwrite each other" scheduler/shard/limits/shard_members.c \
-    '        add_member(out, sched_shard_holder(' \
-    '        if (out->len == 0 && n == 0)
-            add_member(out, sched_shard_holder(' \
+    'holder_of(l)) == HEARD_INVENTORY)' 'holder_of(l)) == HEARD_INVENTORY && out->len == 0 && n == 0)' \
     sim_cluster --stories --story silent-deliverer --seeds 5
 change "the next gate does not know what lanes may hold" scheduler/shard/limits/shard_held.c \
     'memcpy(r.steps, value.ptr, value.len);' '' \

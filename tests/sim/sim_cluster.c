@@ -11,12 +11,14 @@
 #include "cluster/overload.h"
 #include "cluster/paces.h"
 #include "cluster/reloads.h"
+#include "cluster/stops.h"
 #include "common/sys/file.h"
 #include "seeds.h"
 
 #define USAGE                                                                                                          \
     "usage: sim_cluster [--seeds N] [--from N] [--seed N] [--trace] [--verbose]\n"                                     \
-    "    [--crowd | --strict | --paces | --overload | --reloads | --half-dead | --bystander [--trouble NAME] | --stories [--story NAME]]\n"
+    "    [--crowd | --strict | --paces | --overload | --reloads | --half-dead | --stops | --slow-volumes |\n"       \
+    "     --bystander [--trouble NAME] | --stories [--story NAME]]\n"
 
 enum { CROWD_RATE = 40, CROWD_KILLS = 18 };
 
@@ -347,6 +349,7 @@ int main(int argc, char **argv)
         {"", run_faults, 200},           {"--crowd", run_crowd, 3},        {"--strict", run_strict, 1},
         {"--paces", run_paces, 12},      {"--overload", run_overload, 18}, {"--bystander", bystander_run, n_troubles},
         {"--stories", story_run, n_stories}, {"--reloads", run_reloads, 4}, {"--half-dead", run_half_dead, 13},
+        {"--stops", stops_run, 12},      {"--slow-volumes", slow_volumes_run, 12},
     };
     struct options o = {.kind = kinds, .from = 1};
     for (int i = 1, used; i < argc; i += used) {

@@ -37,6 +37,13 @@ WRAP(struct dlv_job *, dlv_lane_ack, struct dlv_lane *l, uint32_t shard, const s
     return REAL(dlv_lane_ack)(l, shard, ref);
 }
 
+WRAP(struct dlv_job *, dlv_lane_next_return, struct dlv_lane *l)
+{
+    struct dlv_job *job = REAL(dlv_lane_next_return)(l);
+    the_world()->n.returned += job != NULL;
+    return job;
+}
+
 static void lose_journals(const struct proc *p)
 {
     glob_t files = {0};

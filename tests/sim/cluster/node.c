@@ -21,7 +21,7 @@ static const char features[] =
 void configure_queue(struct world *w)
 {
     const struct plan *p = &w->plan;
-    uint32_t limit = p->crowd ? CROWD_LIMIT : SITE_LIMIT;
+    uint32_t limit = p->few_connections ? 2 : p->crowd ? CROWD_LIMIT : SITE_LIMIT;
     pr_buf_printf(
         &w->settings,
         "%squeue:\n  shards: %u\n  hold_time: 4m\n  lifetime: 3h\n  bounce_lifetime: 3h\n  delay_warning: 5m\n"
@@ -43,7 +43,7 @@ void machine_write_config(struct world *w, struct proc *p)
 {
     struct pr_buf c = {0};
 
-    pr_buf_printf(&c, "written_for: " POSTRIDER_VERSION "\n%s", submission_settings);
+    pr_buf_str(&c, submission_settings);
     pr_buf_printf(&c,
                   "hostname: sim.test\ndata_dir: %s\ndelivery: {threads: 1, dns: {servers: [127.0.0.1]}, timeouts: "
                   "{dot: 1m%s}}\n%s",
@@ -102,6 +102,8 @@ void machines_start(struct world *w)
     for (unsigned i = 0; i < w->plan.ingresses; i++)
         start_machine(w, PROC_INGRESS + i, NULL, format("in-%u", i + 1));
 }
+
+void machine_replace(struct world *w, struct proc *p, const char *name) { start_machine(w, p->id, p->program, name); }
 
 void machine_clone(struct world *w, struct proc *copy, const struct proc *of, const char *dir)
 {

@@ -86,7 +86,7 @@ void proc_kill(struct world *w, struct proc *p)
     http_forget(p);
     smtp_forget(w, p);
     files_forget(p);
-    p->up = p->stopping = p->failed_for_room = false;
+    p->up = p->stopping = p->restarts = p->failed_for_room = false;
     p->paused_us = 0;
     p->daemon = p->log = NULL;
     p->main_loop = NULL;
@@ -96,7 +96,7 @@ void proc_kill(struct world *w, struct proc *p)
 static void on_exit_of(struct world *w, void *proc, uint64_t code)
 {
     struct proc *p = proc;
-    bool restarts = p->stopping;
+    bool restarts = p->restarts;
     if (p->id < PROC_COMMAND && !p->may_fail && !lacks_room(p) && !p->failed_for_room && (code != 0 || !p->stopping))
         broken("%s exits with %" PRIu64 ": %s", p->name, code, p->last_error);
     p->exit_code = (int)code;
@@ -164,12 +164,18 @@ void proc_start(struct world *w, struct proc *p)
         execute(w, p, format("%s --allow-root -c %s", p->program, p->config_file));
 }
 
-void proc_restart(struct proc *p)
+void proc_stop(struct proc *p)
 {
     if (p->main_loop == NULL || p->stopping)
         return;
     p->stopping = true;
     loop_signal(p, SIGTERM);
+}
+
+void proc_restart(struct proc *p)
+{
+    proc_stop(p);
+    p->restarts = p->stopping;
 }
 
 WRAP(int, pr_daemon_main, int argc, char **argv, const char *program, const struct pr_daemon_ops *ops, void *data,

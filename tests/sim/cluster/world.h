@@ -65,7 +65,8 @@ struct proc {
     struct pr_log *log;
     void *daemon;            /* struct node, or struct dlv_node */
     bool failed_for_room;
-    bool stopping, may_fail; /* it is started again when it has stopped; it may exit by itself */
+    bool stopping, restarts; /* it has got SIGTERM; it is started again when it has stopped */
+    bool may_fail;           /* it may exit by itself */
     int exit_code, output;
     enum disk_space disk;
     uint64_t slow_disk_us; /* longest time of one write; 0: as usual */
@@ -108,6 +109,7 @@ struct plan {
     bool features;        /* backups, webhooks, self-service and the guard are on too */
     bool one_directory;   /* the daemons of a single machine share it */
     bool no_idling;       /* connections close at once */
+    bool few_connections; /* two for each site */
     const char *cluster;  /* more settings of that section; or NULL */
     bool mailings; /* most mail is similar to other mail, so that ingresses pack it: mailings.c */
     bool sites; /* mail is for many domains, whose exchangers are the sinks, and which sometimes move */
@@ -146,6 +148,7 @@ struct world {
     /* for the summary */
     struct {
         uint64_t accepted, unknown, refused, delivered, duplicates, bounced, crashes, cuts, leaders, installs, resets, unpacked, operations;
+        uint64_t returned; /* jobs */
     } n;
 };
 
@@ -183,6 +186,8 @@ static inline void pass_ms(uint64_t ms) { pass_us(ms * 1000); }
 
 void proc_start(struct world *w, struct proc *p);
 void proc_kill(struct world *w, struct proc *p);
+/* SIGTERM. */
+void proc_stop(struct proc *p);
 /* SIGTERM, and a new start once it has ended. */
 void proc_restart(struct proc *p);
 bool proc_has_problem(struct proc *p, enum pr_problem_kind kind);
@@ -317,6 +322,8 @@ void configure_queue(struct world *w);
 /* Writes the configuration files for the plan, and starts the daemons that do not run. */
 void machines_start(struct world *w);
 void machine_write_config(struct world *w, struct proc *p);
+/* Starts a machine with another name and no files in the place of one that has ended. */
+void machine_replace(struct world *w, struct proc *p, const char *name);
 /* Makes `copy` a machine with the name and configuration of another, and with the files in `dir`. */
 void machine_clone(struct world *w, struct proc *copy, const struct proc *of, const char *dir);
 /* NULL: the node is down, or has no such replica. */

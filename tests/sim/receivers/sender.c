@@ -455,7 +455,7 @@ struct sender *sender_new(struct host *h, uint32_t deliverers, bool traces, uint
     struct sender *s = pr_new(struct sender);
     struct pr_config *config = NULL;
     struct pr_conf_errors *errors = NULL;
-    pr_assert(pr_config_parse(PR_SLICE_LIT("written_for: " POSTRIDER_VERSION), "sim", &config, &errors) == 0);
+    pr_assert(pr_config_parse(PR_SLICE_LIT("{}"), "sim", &config, &errors) == 0);
     s->rules = pr_replies_new(config, NULL, NULL);
     pr_config_unref(config);
     pr_conf_errors_free(errors);
