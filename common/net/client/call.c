@@ -1,23 +1,37 @@
 #include "common/net/client/call.h"
 
+#include <errno.h>
+#include <openssl/x509.h>
 #include <stdio.h>
-#include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/arena.h"
+#include "common/base/assert.h"
+#include "common/net/client/libcurl.h"
 #include "common/sys/clock.h"
 
-static size_t body_max(const struct http_parser *p) { return p->body_max != 0 ? p->body_max : HTTP_BODY_MAX; }
+struct exchange {
+    const struct pr_http_call *call;
+    struct pr_libcurl lib;
+    CURL *curl;
+    struct curl_slist *headers, *connect_to;
+    int unix_fd;
+    struct pr_admin_tls tls;
+    bool has_head;
+    struct http_answer answer;
+};
 
-/* "HTTP/1.1 200 OK" */
-static int parse_status(struct pr_slice line, unsigned *ret)
+bool pr_http_method_has_body(struct pr_slice method)
 {
-    uint32_t status;
-    if (line.len < 12 || !pr_slice_starts(line, PR_SLICE_LIT("HTTP/1.")) || line.ptr[8] != ' ' ||
-        (line.len > 12 && line.ptr[12] != ' ') || pr_parse_u32(pr_slice(line.ptr + 9, 3), 999, &status) != PR_OK)
-        return PR_EPARSE;
-    *ret = status;
-    return PR_OK;
+    return pr_slice_eq_str(method, "POST") || pr_slice_eq_str(method, "PUT") || pr_slice_eq_str(method, "PATCH");
 }
+
+bool pr_http_method_changes(struct pr_slice method)
+{
+    return pr_http_method_has_body(method) || pr_slice_eq_str(method, "DELETE");
+}
+
+/* ---- the answer ---- */
 
 void pr_http_answer_shards(struct pr_slice value, struct http_answer *r)
 {
@@ -27,129 +41,222 @@ void pr_http_answer_shards(struct pr_slice value, struct http_answer *r)
         r->n_shards = n;
 }
 
-static int parse_head(struct http_parser *p, struct pr_slice head)
+void pr_http_answer_field(struct pr_slice name, struct pr_slice value, struct http_answer *r)
 {
-    struct pr_slice line = pr_slice_trim(pr_slice_cut(head, '\n', &head));
-    if (line.len > 0 && line.ptr[line.len - 1] == '\r')
-        line.len--;
-    int rc = parse_status(line, &p->answer.status);
-    while (rc == PR_OK && head.len > 0) {
-        line = pr_slice_cut(head, '\n', &head);
-        if (line.len > 0 && line.ptr[line.len - 1] == '\r')
-            line.len--;
-        struct pr_slice value, name = pr_slice_cut(line, ':', &value);
-        if (pr_slice_ieq_str(name, "postrider-shards") || pr_slice_ieq_str(name, "postrider-leads"))
-            pr_http_answer_shards(value, &p->answer);
-        if (pr_slice_ieq_str(name, "retry-after"))
-            (void)!pr_parse_u32(pr_slice_trim(value), UINT32_MAX, &p->answer.retry_after_s);
-        if (pr_slice_ieq_str(name, "content-type"))
-            (void)snprintf(p->answer.type, sizeof p->answer.type, "%.*s", PR_SLICE_ARG(pr_slice_trim(value)));
-        if (pr_slice_ieq_str(name, PR_HTTP_UNCONFIRMED))
-            (void)snprintf(p->answer.unconfirmed, sizeof p->answer.unconfirmed, "%.*s",
-                           PR_SLICE_ARG(pr_slice_trim(value)));
-        if (pr_slice_ieq_str(name, "transfer-encoding"))
-            rc = PR_EVERSION; /* our server never sends such an answer */
-        if (pr_slice_ieq_str(name, "content-length")) {
-            if (p->has_length || pr_parse_u64(pr_slice_trim(value), UINT64_MAX, &p->length) != PR_OK)
-                rc = PR_EPARSE;
-            else if (p->length > body_max(p) && !p->no_body)
-                rc = PR_ETOOBIG;
-            p->has_length = true;
-        }
-    }
-    if (p->no_body || p->answer.status == 204 || p->answer.status == 304) {
-        p->has_length = true;
-        p->length = 0;
-    }
+    if (pr_slice_ieq_str(name, "postrider-shards") || pr_slice_ieq_str(name, "postrider-leads"))
+        pr_http_answer_shards(value, r);
+    if (pr_slice_ieq_str(name, "retry-after"))
+        (void)!pr_parse_u32(value, UINT32_MAX, &r->retry_after_s);
+    if (pr_slice_ieq_str(name, "content-type"))
+        (void)snprintf(r->type, sizeof r->type, "%.*s", PR_SLICE_ARG(value));
+    if (pr_slice_ieq_str(name, PR_HTTP_UNCONFIRMED))
+        (void)snprintf(r->unconfirmed, sizeof r->unconfirmed, "%.*s", PR_SLICE_ARG(value));
+}
+
+/* Takes the first line from *text, and returns it without its end. */
+static struct pr_slice take_line(struct pr_slice *text)
+{
+    struct pr_slice line = pr_slice_cut(*text, '\n', text);
+    return pr_slice_head(line, pr_slice_find(line, '\r'));
+}
+
+static size_t on_header(char *bytes, size_t size, size_t n, void *data)
+{
+    struct exchange *x = data;
+    struct pr_slice text = pr_slice(bytes, size * n), line = take_line(&text);
+    struct pr_slice value, name = pr_slice_cut(line, ':', &value);
+    pr_http_answer_field(name, pr_slice_trim(value), &x->answer);
+    x->has_head = x->has_head || line.len == 0;
+    return size * n;
+}
+
+static size_t on_body(char *bytes, size_t size, size_t n, void *data)
+{
+    struct exchange *x = data;
+    if (x->answer.body.len + size * n > (x->call->body_max != 0 ? x->call->body_max : HTTP_BODY_MAX))
+        return 0;
+    pr_buf_append(&x->answer.body, bytes, size * n);
+    return size * n;
+}
+
+static int fail(int rc, const char *text, const char **reterr_text)
+{
+    *reterr_text = text;
     return rc;
 }
 
-/* Collects the header of the answer; *in is then what follows it. */
-static int take_head(struct http_parser *p, struct pr_slice *in)
+static int judge(struct exchange *x, CURLcode code, const char **reterr_text)
 {
-    size_t before = p->head.len;
-    pr_buf_add(&p->head, *in);
-    size_t from = before < 3 ? 0 : before - 3;
-    size_t at = pr_slice_find_slice(pr_slice_from(pr_buf_slice(&p->head), from), PR_SLICE_LIT("\r\n\r\n"));
-    if (at == SIZE_MAX) {
-        *in = pr_slice_from(*in, in->len);
-        return p->head.len > HTTP_HEAD_MAX ? PR_ETOOBIG : PR_OK;
+    long number = 0;
+    if (code == CURLE_OK && !x->has_head) /* libcurl accepts a header that is cut off */
+        code = CURLE_PARTIAL_FILE;
+    switch ((int)code) {
+    case CURLE_OK:
+        (void)x->lib.curl_easy_getinfo(x->curl, CURLINFO_RESPONSE_CODE, &number);
+        x->answer.status = (unsigned)number;
+        return PR_OK;
+    case CURLE_OPERATION_TIMEDOUT: return fail(PR_ETIMEOUT, "no answer in time", reterr_text);
+    case CURLE_COULDNT_RESOLVE_HOST:
+        return fail(PR_EUNAVAIL, x->call->to.path != NULL ? "the path of the socket is too long" : "its name cannot be resolved", reterr_text);
+    case CURLE_COULDNT_CONNECT:
+        (void)x->lib.curl_easy_getinfo(x->curl, CURLINFO_OS_ERRNO, &number);
+        return fail(number == EACCES || number == EPERM ? PR_EDENIED : PR_EUNAVAIL, strerrordesc_np((int)number), reterr_text);
+    case CURLE_ABORTED_BY_CALLBACK: return fail(PR_EUNAVAIL, "another user listens there", reterr_text);
+    case CURLE_SEND_ERROR:
+    case CURLE_RECV_ERROR:
+    case CURLE_GOT_NOTHING:
+    case CURLE_PARTIAL_FILE: return fail(PR_ECLOSED, "the server closed the connection", reterr_text);
+    case CURLE_WRITE_ERROR: return fail(PR_ETOOBIG, "the answer is too large", reterr_text);
+    case CURLE_SSL_CONNECT_ERROR: return fail(PR_EINVAL, "it has no certificate, or does not speak TLS", reterr_text);
+    case CURLE_SSL_CACERT_BADFILE:
+        return fail(PR_EINVAL, "admin.tls.ca_file has no certificate, or cannot be read", reterr_text);
+    case CURLE_PEER_FAILED_VERIFICATION:
+        (void)x->lib.curl_easy_getinfo(x->curl, CURLINFO_SSL_VERIFYRESULT, &number);
+        return fail(PR_EINVAL, X509_verify_cert_error_string(number), reterr_text);
+    default: return fail(PR_EPARSE, x->lib.curl_easy_strerror(code), reterr_text);
     }
-    size_t end = from + at + 4;
-    *in = pr_slice_from(*in, end - before);
-    p->head_done = true;
-    return end > HTTP_HEAD_MAX ? PR_ETOOBIG : parse_head(p, pr_slice(p->head.ptr, end - 2));
 }
 
-int pr_http_answer_parse(struct http_parser *p, struct pr_slice in)
+/* ---- the connection ---- */
+
+static int on_unix_socket(void *data, curl_socket_t fd, curlsocktype purpose)
 {
-    if (!p->head_done) {
-        int rc = take_head(p, &in);
-        if (rc != PR_OK || !p->head_done)
-            return rc;
+    struct exchange *x = data;
+    (void)purpose;
+    x->unix_fd = fd;
+    return CURL_SOCKOPT_OK;
+}
+
+/* NOLINTNEXTLINE(readability-non-const-parameter): libcurl fixes the signature */
+static int check_listener(void *data, char *peer, char *local, int peer_port, int local_port)
+{
+    const struct exchange *x = data;
+    (void)peer, (void)local, (void)peer_port, (void)local_port;
+    return pr_socket_is_trusted(x->call->to, x->unix_fd) ? CURL_PREREQFUNC_OK : CURL_PREREQFUNC_ABORT;
+}
+
+static void set_unix_socket(struct exchange *x)
+{
+    (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_UNIX_SOCKET_PATH, x->call->to.path);
+    (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_SOCKOPTFUNCTION, on_unix_socket);
+    (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_SOCKOPTDATA, x);
+    (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_PREREQFUNCTION, check_listener);
+    (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_PREREQDATA, x);
+}
+
+static const char *in_url(const char *host, struct pr_arena *arena)
+{
+    return strchr(host, ':') != NULL ? pr_arena_printf(arena, "[%s]", host) : host;
+}
+
+static void set_address(struct exchange *x, struct pr_arena *arena)
+{
+    const struct pr_socket_address *to = &x->call->to;
+    bool any = to->host == NULL || strcmp(to->host, "*") == 0 || (to->ours && strcmp(to->host, "::") == 0);
+    const char *host = any ? "localhost" /* both loopback addresses */ : in_url(to->host, arena);
+    x->connect_to = x->lib.curl_slist_append(NULL, pr_arena_printf(arena, "::%s:%u", host, (unsigned)to->port));
+    pr_assert(x->connect_to != NULL);
+    (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_CONNECT_TO, x->connect_to);
+    (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_CONNECTTIMEOUT_MS, (long)x->call->connect_ms);
+}
+
+static CURLcode on_tls(CURL *curl, void *context, void *tls)
+{
+    (void)curl;
+    pr_admin_tls_expect(tls, context);
+    return CURLE_OK;
+}
+
+/* admin_tls.h checks the name, and supplies the system's authorities. */
+static void set_tls(struct exchange *x)
+{
+    (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
+    (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_SSL_CTX_FUNCTION, on_tls);
+    (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_SSL_CTX_DATA, &x->tls);
+    (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_SSL_VERIFYHOST, 0L);
+    (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_CAINFO, x->tls.ca_file);
+    (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_CAPATH, (char *)NULL);
+}
+
+/* ---- the request ---- */
+
+static void add_header(struct exchange *x, const char *line)
+{
+    x->headers = x->lib.curl_slist_append(x->headers, line);
+    pr_assert(x->headers != NULL);
+}
+
+static void set_request(struct exchange *x, struct pr_arena *arena)
+{
+    const struct pr_http_call *c = x->call;
+    add_header(x, "Host: localhost");
+    add_header(x, "Connection: close");
+    for (struct pr_slice rest = c->headers; rest.len > 0;) {
+        struct pr_slice line = take_line(&rest), value, name = pr_slice_cut(line, ':', &value);
+        bool empty = pr_slice_trim(value).len == 0; /* libcurl sends such a field only if it is written as NAME; */
+        add_header(x, empty ? pr_arena_printf(arena, "%.*s;", PR_SLICE_ARG(name)) : pr_arena_cstr(arena, line));
     }
-    struct pr_buf *body = &p->answer.body;
-    if (p->has_length)
-        in = pr_slice_head(in, (size_t)(p->length - body->len));
-    pr_buf_add(body, in);
-    p->done = p->has_length && body->len == p->length;
-    return body->len > body_max(p) ? PR_ETOOBIG : PR_OK;
+    if (c->body.len > 0 || pr_http_method_has_body(c->method)) {
+        add_header(x, "Content-Type: application/json");
+        add_header(x, "Expect:"); /* no wait for 100 Continue */
+        (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)c->body.len);
+        (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_POSTFIELDS, c->body.len > 0 ? c->body.ptr : "");
+    }
+    (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_NOBODY, (long)pr_slice_eq_str(c->method, "HEAD"));
+    (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_CUSTOMREQUEST, pr_arena_cstr(arena, c->method));
+    (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_REQUEST_TARGET, pr_arena_cstr(arena, c->target));
+    (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_HTTPHEADER, x->headers);
+    (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_HEADERFUNCTION, on_header);
+    (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_HEADERDATA, x);
 }
 
-int pr_http_answer_parse_end(struct http_parser *p)
+static int perform(struct exchange *x, const char **reterr_text)
 {
-    if (!p->head_done || (p->has_length && !p->done))
-        return PR_ECLOSED;
-    p->done = true;
-    return PR_OK;
-}
-
-bool pr_http_method_has_body(struct pr_slice method)
-{
-    return pr_slice_eq_str(method, "POST") || pr_slice_eq_str(method, "PUT") || pr_slice_eq_str(method, "PATCH");
-}
-
-bool pr_http_method_changes(struct pr_slice method) { return pr_http_method_has_body(method) || pr_slice_eq_str(method, "DELETE"); }
-
-static void write_request(const struct pr_http_call *c, struct pr_buf *out)
-{
-    pr_buf_printf(out, "%.*s %.*s HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n%.*s", PR_SLICE_ARG(c->method),
-                  PR_SLICE_ARG(c->target), PR_SLICE_ARG(c->headers));
-    if (c->body.len > 0 || pr_http_method_has_body(c->method))
-        pr_buf_printf(out, "Content-Type: application/json\r\nContent-Length: %zu\r\n", c->body.len);
-    pr_buf_str(out, "\r\n");
-    pr_buf_add(out, c->body);
+    struct pr_arena arena = {0};
+    uint64_t left_ms = pr_mono_since((pr_mono){x->call->deadline_ms}, pr_clock_now().mono);
+    /* Its host is only the name for TLS. */
+    const char *url = x->tls.on ? pr_arena_printf(&arena, "https://%s/", in_url(x->tls.server_name, &arena)) : "http://localhost/";
+    const struct pr_curl_options options = {.url = url,
+                                            .ca_file = x->tls.ca_file,
+                                            .timeout_ms = PR_MAX(PR_MIN(left_ms, (uint64_t)INT32_MAX), (uint64_t)1),
+                                            .no_proxy = true,
+                                            .on_answer = on_body,
+                                            .data = x};
+    CURLcode code = CURLE_OUT_OF_MEMORY;
+    x->curl = pr_curl_new(&x->lib, &options);
+    if (x->curl != NULL) {
+        if (x->call->to.path != NULL)
+            set_unix_socket(x);
+        else
+            set_address(x, &arena);
+        set_tls(x);
+        set_request(x, &arena);
+        code = x->lib.curl_easy_perform(x->curl);
+    }
+    int rc = judge(x, code, reterr_text);
+    x->lib.curl_easy_cleanup(x->curl);
+    x->lib.curl_slist_free_all(x->headers);
+    x->lib.curl_slist_free_all(x->connect_to);
+    pr_arena_fini(&arena);
+    return rc;
 }
 
 int pr_http_call(const struct pr_http_call *c, struct http_answer *ret, const char **reterr_text)
 {
-    struct http_parser p = {.body_max = c->body_max, .no_body = pr_slice_eq_str(c->method, "HEAD")};
-    struct pr_buf bytes = {0};
-    uint64_t connect_by_ms = c->connect_ms == 0 ? c->deadline_ms : PR_MIN(c->deadline_ms, pr_clock_now().mono.ms + c->connect_ms);
-    int fd;
-    *reterr_text = "";
-    PR_TRY(pr_socket_connect(c->to, connect_by_ms, &fd, reterr_text));
-    write_request(c, &bytes);
-    struct admin_session *tls = NULL;
-    int rc = c->tls.on && c->to.path == NULL ? pr_admin_tls_connect(&c->tls, c->to.host, fd, c->deadline_ms, &tls, reterr_text) : PR_OK;
-    if (rc == PR_OK)
-        rc = tls != NULL ? pr_admin_tls_send(tls, pr_buf_slice(&bytes), reterr_text)
-                         : pr_socket_send(fd, pr_buf_slice(&bytes), c->deadline_ms, reterr_text);
-    while (rc == PR_OK && !p.done) {
-        pr_buf_clear(&bytes);
-        rc = tls != NULL ? pr_admin_tls_receive(tls, &bytes, reterr_text) : pr_socket_receive(fd, &bytes, c->deadline_ms, reterr_text);
-        if (rc == PR_OK)
-            rc = pr_http_answer_parse(&p, pr_buf_slice(&bytes));
-        else if (rc == PR_ECLOSED)
-            rc = pr_http_answer_parse_end(&p);
+    struct exchange x = {.call = c};
+    struct pr_buf why = {0};
+    if (c->tls.on && c->to.host != NULL && c->to.path == NULL) {
+        x.tls = c->tls;
+        x.tls.server_name = c->tls.server_name != NULL ? c->tls.server_name : c->to.host;
     }
-    pr_admin_tls_free(tls);
-    (void)close(fd);
-    pr_buf_fini(&bytes);
-    pr_buf_fini(&p.head);
+    *reterr_text = "";
+    int rc = pr_libcurl_load(&x.lib, &why) == 0
+                 ? perform(&x, reterr_text)
+                 : fail(PR_EIO, "libcurl cannot be loaded: install the package libcurl4", reterr_text);
+    pr_buf_fini(&why);
     if (rc == PR_OK)
-        *ret = p.answer;
+        *ret = x.answer;
     else
-        pr_buf_fini(&p.answer.body);
+        pr_buf_fini(&x.answer.body);
     return rc;
 }

@@ -66,13 +66,13 @@ static int connect_address(const struct sockaddr *to, socklen_t len, uint64_t de
     return 0;
 }
 
-static bool is_trusted(const char *path, int fd)
+bool pr_socket_is_trusted(struct pr_socket_address to, int fd)
 {
     struct ucred who;
     socklen_t size = sizeof who;
     struct pr_role_user ingress;
     uid_t owner;
-    if (!pr_unix_path_is_open(path, &owner))
+    if (!to.ours || !pr_unix_path_is_open(to.path, &owner))
         return true;
     return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &who, &size) == 0 &&
            (who.uid == 0 || who.uid == owner || who.uid == geteuid() ||
@@ -87,7 +87,7 @@ static int connect_unix(struct pr_socket_address to, uint64_t deadline_ms, int *
         return fail(PR_EUNAVAIL, "the path of the socket is too long", reterr_text);
     memcpy(un.sun_path, to.path, strlen(to.path) + 1);
     PR_TRY(connect_address((const struct sockaddr *)&un, sizeof un, deadline_ms, &fd, reterr_text));
-    if (to.ours && !is_trusted(to.path, fd)) {
+    if (!pr_socket_is_trusted(to, fd)) {
         (void)close(fd);
         return fail(PR_EUNAVAIL, "another user listens there", reterr_text);
     }

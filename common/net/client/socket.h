@@ -21,6 +21,8 @@ struct pr_socket_address {
 /* Sets *ret_fd only if it succeeds. PR_EUNAVAIL: no connection; PR_EDENIED. */
 PR_MUST_USE int pr_socket_connect(struct pr_socket_address to, uint64_t deadline_ms, int *ret_fd,
                                   const char **reterr_text);
+/* The check of `ours`, for a unix socket that was connected in another way. */
+bool pr_socket_is_trusted(struct pr_socket_address to, int fd);
 /* PR_ECLOSED, PR_EIO. */
 PR_MUST_USE int pr_socket_send(int fd, struct pr_slice bytes, uint64_t deadline_ms, const char **reterr_text);
 /* Appends what has come, at least one octet. PR_ECLOSED, PR_EIO. */

@@ -82,8 +82,10 @@ int cli_api_transport_error(const struct pr_hostport *to, int rc, const char *te
         (void)cli_fail(code, "no TLS with %s (%s): see admin.tls in the configuration", pr_buf_cstr(&where), text);
     else if (rc == PR_ETIMEOUT)
         (void)cli_fail(code, "no answer from %s in time", pr_buf_cstr(&where));
+    else if (rc == PR_EIO)
+        (void)cli_fail(code, "%s", text);
     else
-        (void)cli_fail(code, "invalid response from %s: %s", pr_buf_cstr(&where), pr_strerror(rc));
+        (void)cli_fail(code, "invalid response from %s: %s", pr_buf_cstr(&where), text);
     pr_buf_fini(&where);
     return code;
 }

@@ -64,6 +64,13 @@ def test_queue_of_all_nodes(cluster):
     assert not any(" for ," in cli.ok("msg", "trace", m["id"]) for m in found if m["state"] == "delivered")
 
 
+def test_a_stream_is_not_forwarded(cluster):
+    cluster.start()
+    for version in (1, 2):
+        status, answer, _ = cluster.admin("queue-1").request("GET", f"/api/v{version}/events/stream?node=queue-2")
+        assert status == 400 and b"cannot be forwarded" in answer
+
+
 def test_a_node_is_missing(cluster):
     cluster.sink.down()
     cluster.start()

@@ -16,7 +16,7 @@ struct listener {
 };
 
 struct MHD_Response {
-    struct pr_buf header, body;
+    struct http_answer answer;
 };
 
 struct MHD_Connection {
@@ -30,7 +30,7 @@ struct MHD_Connection {
         const char *name, *value;
     } fields[FIELDS_MAX];
     size_t n_fields;
-    struct pr_buf answer;
+    struct http_answer answer; /* status 0: none yet */
     bool ended;
 };
 
@@ -92,7 +92,7 @@ static void *serve(void *data)
     struct pr_http *h = &c->to->http;
     void *request = pr_http_on_uri(h, c->target, c);
     size_t pieces[] = {0, c->body.len, 0};
-    for (size_t i = 0; i < PR_ARRAY_LEN(pieces) && c->answer.len == 0; i++)
+    for (size_t i = 0; i < PR_ARRAY_LEN(pieces) && c->answer.status == 0; i++)
         (void)pr_http_on_request(h, c, c->target, c->method, "HTTP/1.1", c->body.ptr, &pieces[i], &request);
     pr_http_on_completed(h, c, &request, MHD_REQUEST_TERMINATED_COMPLETED_OK);
     end_connection(c);
@@ -158,13 +158,15 @@ int pr_http_call(const struct pr_http_call *call, struct http_answer *ret, const
     c->client = NULL;
     if (!c->ended || !travel(w, to->proc, until_us))
         return PR_ETIMEOUT;
-    struct http_parser parser = {.body_max = call->body_max};
-    int rc = c->answer.len == 0 ? PR_ECLOSED : pr_http_answer_parse(&parser, pr_buf_slice(&c->answer));
-    pr_buf_fini(&c->answer);
-    pr_buf_fini(&parser.head);
-    if (rc == 0)
-        *ret = parser.answer;
-    return rc;
+    if (c->answer.status == 0)
+        return PR_ECLOSED;
+    if (call->body_max != 0 && c->answer.body.len > call->body_max) {
+        pr_buf_fini(&c->answer.body);
+        return PR_ETOOBIG;
+    }
+    *ret = c->answer;
+    c->answer.body = (struct pr_buf){0};
+    return 0;
 }
 
 /* --- what common/http asks of the library --- */
@@ -207,7 +209,7 @@ WRAP(int, getpeername, int fd, struct sockaddr *ret, socklen_t *n)
 struct MHD_Response *MHD_create_response_from_buffer(size_t n, void *bytes, enum MHD_ResponseMemoryMode mode)
 {
     struct MHD_Response *r = pr_new(struct MHD_Response);
-    r->body = (struct pr_buf){bytes, n, n};
+    r->answer.body = (struct pr_buf){bytes, n, n};
     return r;
 }
 
@@ -216,28 +218,28 @@ struct MHD_Response *pr_http_stream_response(struct http_streams *all, struct MH
                                              const struct pr_http_stream *s, struct pr_slice scope)
 {
     struct MHD_Response *r = pr_new(struct MHD_Response);
-    (void)s->next(s->data, &r->body);
+    (void)s->next(s->data, &r->answer.body);
     s->free(s->data);
     return r;
 }
 
 enum MHD_Result MHD_add_response_header(struct MHD_Response *r, const char *name, const char *value)
 {
-    pr_buf_printf(&r->header, "%s: %s\r\n", name, value);
+    pr_http_answer_field(pr_slice_str(name), pr_slice_str(value), &r->answer);
     return MHD_YES;
 }
 
 enum MHD_Result MHD_queue_response(struct MHD_Connection *c, unsigned status, struct MHD_Response *r)
 {
-    pr_buf_printf(&c->answer, "HTTP/1.1 %u\r\n%s\r\n", status, pr_buf_cstr(&r->header));
-    pr_buf_add(&c->answer, pr_buf_slice(&r->body));
+    c->answer = r->answer;
+    c->answer.status = status;
+    r->answer.body = (struct pr_buf){0};
     return MHD_YES;
 }
 
 void MHD_destroy_response(struct MHD_Response *r)
 {
-    pr_buf_fini(&r->header);
-    pr_buf_fini(&r->body);
+    pr_buf_fini(&r->answer.body);
     pr_free(r);
 }
 
