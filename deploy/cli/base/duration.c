@@ -2,6 +2,8 @@
 
 #include "common/base/alloc.h"
 #include "common/base/clock.h"
+#include "common/base/scan.h"
+#include "common/conf/parse/value.h"
 
 static const struct {
     const char *name;
@@ -10,28 +12,13 @@ static const struct {
 
 bool cli_parse_duration(const char *s, uint64_t *ret_ms)
 {
-    struct pr_slice rest = pr_slice_str(s);
-    uint64_t total = 0;
-    size_t next = 0;
-    while (rest.len > 0) {
-        size_t digits = 0, letters = 0;
-        uint64_t n;
-        while (digits < rest.len && pr_is_digit(rest.ptr[digits]))
-            digits++;
-        while (digits + letters < rest.len && pr_is_alpha(rest.ptr[digits + letters]))
-            letters++;
-        struct pr_slice name = pr_slice(rest.ptr + digits, letters);
-        if (pr_parse_u64(pr_slice_head(rest, digits), UINT32_MAX, &n) != PR_OK)
-            return false;
-        while (next < PR_ARRAY_LEN(units) && !pr_slice_eq_str(name, units[next].name))
-            next++;
-        if (next == PR_ARRAY_LEN(units))
-            return false;
-        total += n * units[next++].ms;
-        rest = pr_slice_from(rest, digits + letters);
-    }
-    *ret_ms = total;
-    return total > 0;
+    struct conf_fault ignored = {0};
+    uint64_t us = 0;
+    int rc = pr_conf_parse_duration(pr_slice_str(s), &us, &ignored);
+    pr_conf_fault_fini(&ignored);
+    if (rc == PR_OK)
+        *ret_ms = us / 1000;
+    return rc == PR_OK && *ret_ms > 0;
 }
 
 void cli_format_duration(uint64_t ms, struct pr_buf *out)
@@ -57,17 +44,12 @@ void cli_format_duration(uint64_t ms, struct pr_buf *out)
 
 bool cli_parse_size(const char *s, uint64_t *ret_bytes)
 {
-    static const char *const names[] = {"", "KiB", "MiB", "GiB"};
+    struct conf_fault ignored = {0};
     struct pr_slice text = pr_slice_str(s);
-    size_t digits = 0, unit = 0;
-    while (digits < text.len && pr_is_digit(text.ptr[digits]))
-        digits++;
-    while (unit < PR_ARRAY_LEN(names) && !pr_slice_eq_str(pr_slice_from(text, digits), names[unit]))
-        unit++;
-    if (unit == PR_ARRAY_LEN(names) || pr_parse_u64(pr_slice_head(text, digits), UINT32_MAX, ret_bytes) != PR_OK)
-        return false;
-    *ret_bytes <<= 10 * unit;
-    return true;
+    int rc = pr_is_number(text) ? pr_parse_u64(text, UINT32_MAX, ret_bytes)
+                                : pr_conf_parse_size(text, ret_bytes, &ignored);
+    pr_conf_fault_fini(&ignored);
+    return rc == PR_OK;
 }
 
 void cli_format_size(uint64_t bytes, struct pr_buf *out)

@@ -7,11 +7,11 @@
 
 #include "common/base/buf.h"
 
-/* 500ms, 30s, 5m, 1h30m, 2d; false for anything else, and for an empty text. */
+/* As in the configuration; false for anything else, and for less than a millisecond. */
 bool cli_parse_duration(const char *s, uint64_t *ret_ms);
 /* The two largest units: 2d3h, 5m10s, 41ms. */
 void cli_format_duration(uint64_t ms, struct pr_buf *out);
-/* 512, 4KiB, 10MiB; false for anything else. */
+/* As in the configuration, or a number of bytes; false for anything else. */
 bool cli_parse_size(const char *s, uint64_t *ret_bytes);
 /* 512, 10.2K, 25.0M, 3.1G: bytes in at most six characters. */
 void cli_format_size(uint64_t bytes, struct pr_buf *out);

@@ -228,6 +228,9 @@ static void test_sizes(void **state)
     assert_true(cli_parse_size("512", &n) && n == 512);
     assert_true(cli_parse_size("4KiB", &n) && n == 4096);
     assert_true(cli_parse_size("25MiB", &n) && n == 25 << 20);
+    assert_true(cli_parse_size("1GiB", &n) && n == 1 << 30);
+    assert_true(cli_parse_size("10MB", &n) && n == 10000000);
+    assert_true(cli_parse_size("512B", &n) && n == 512);
     for (size_t i = 0; i < PR_ARRAY_LEN(bad); i++)
         assert_false(cli_parse_size(bad[i], &n));
 }

@@ -222,7 +222,8 @@ static void test_durations(void **state)
         {"500ms", 500, "500ms"}, {"1s", 1000, "1s"},   {"90s", 90000, "1m30s"}, {"1h30m", 5400000, "1h30m"},
         {"2d", 172800000, "2d"}, {"1d1m", 86460000, "1d"}, {"1500ms", 1500, "1s"},  {"0s", 0, NULL},
         {"5", 0, NULL},          {"", 0, NULL},        {"s", 0, NULL},          {"1m1h", 0, NULL},
-        {"1x", 0, NULL},         {"-1s", 0, NULL},     {"1 s", 0, NULL},        {"99999999999s", 0, NULL},
+        {"1x", 0, NULL},         {"-1s", 0, NULL},     {"1 s", 0, NULL},        {"99999999999999s", 0, NULL},
+        {"0", 0, NULL},          {"999us", 0, NULL},   {"2500us", 2, "2ms"},
     };
     for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
         uint64_t ms = 0;
