@@ -21,6 +21,7 @@ grep -o '/[^ ]*' "$out.libraries" | sort -u | while read -r library; do
     install -D -m 755 "$(readlink -f "$library")" "$out$library"
 done
 install -m 644 /etc/ssl/certs/ca-certificates.crt "$out/etc/ssl/certs/"
+install -D -m 644 {,"$out"}/usr/lib/locale/C.utf8/LC_CTYPE # the widths of characters in tables
 cp -a /usr/share/zoneinfo "$out/usr/share/"
 rm -rf "$out/usr/share/zoneinfo/localtime" "$out/usr/share/zoneinfo/posix" "$out/usr/share/zoneinfo/right"
 
@@ -32,7 +33,7 @@ for file in "${files[@]}"; do
     grep -qF "${file#/usr}" <<<"$owners" || { echo "rootfs.sh: $file is from no package, so the image's inventory would lack it" >&2; exit 1; }
 done
 # The scheduler contains Chart.js.
-mapfile -t packages < <({ cut -d: -f1 <<<"$owners"; printf '%s\n' base-files ca-certificates tzdata libjs-chart.js; } | sort -u)
+mapfile -t packages < <({ cut -d: -f1 <<<"$owners"; printf '%s\n' base-files ca-certificates libc-bin tzdata libjs-chart.js; } | sort -u)
 # Scanners read os-release and status.d, as in distroless images.
 mkdir -p "$out/var/lib/dpkg/status.d"
 for package in "${packages[@]}"; do

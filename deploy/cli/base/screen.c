@@ -7,6 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "deploy/cli/base/child.h"
+#include "deploy/cli/base/width.h"
 
 enum { EVERY_MS = 2000, OUTPUT_MAX = 16 << 20 };
 
@@ -34,16 +35,16 @@ size_t cli_screen_columns(void)
 
 void cli_paint(struct pr_slice text, size_t columns, size_t rows, struct pr_buf *out)
 {
+    locale_t begun = cli_widths_begin();
     pr_buf_str(out, "\033[H");
     for (size_t i = 0; text.len > 0 && i + 1 < rows; i++) {
         struct pr_slice line = pr_slice_cut(text, '\n', &text);
-        size_t n = PR_MIN(line.len, columns);
-        while (n < line.len && n > 0 && ((unsigned char)line.ptr[n] & 0xC0) == 0x80)
-            n--; /* never cut inside a character */
-        pr_buf_add(out, pr_slice_head(line, n));
+        size_t width;
+        pr_buf_add(out, cli_width_head(line, columns, &width));
         pr_buf_str(out, "\033[K\n");
     }
     pr_buf_str(out, "\033[J");
+    cli_widths_end(begun);
 }
 
 /* Collects all output first, so that the screen changes at once. */

@@ -6,6 +6,7 @@
 #include "common/base/json.h"
 #include "deploy/cli/base/cli.h"
 #include "deploy/cli/base/screen.h"
+#include "deploy/cli/base/width.h"
 
 void cli_table_init(struct cli_table *t, const char *const *headers, bool with_headers)
 {
@@ -49,33 +50,22 @@ void cli_table_cell(struct cli_table *t, const char *fmt, ...)
     pr_buf_fini(&raw);
 }
 
-/* Number of characters, which is the width unless there are double-width ones. */
 static size_t width_of(const char *s)
 {
-    size_t n = 0;
-    for (; *s != '\0'; s++)
-        n += ((unsigned char)*s & 0xc0) != 0x80;
-    return n;
+    size_t width;
+    (void)cli_width_head(pr_slice_str(s), SIZE_MAX, &width);
+    return width;
 }
 
 /* Number of octets in the next line of a cell: up to a blank if there is one, and never cut inside a character.
- * *ret_width: its number of characters. */
+ * *ret_width: its number of columns. */
 static size_t line_of(const char *s, size_t width, size_t *ret_width)
 {
-    size_t at = 0, seen = 0, blank = 0, blank_width = 0;
-    while (s[at] != '\0' && seen < width) {
-        at++;
-        while (((unsigned char)s[at] & 0xc0) == 0x80)
-            at++;
-        seen++;
-        if (s[at] == ' ') {
-            blank = at;
-            blank_width = seen;
-        }
-    }
-    bool cut = s[at] != '\0' && blank > 0;
-    *ret_width = cut ? blank_width : seen;
-    return cut ? blank : at;
+    size_t fits = cli_width_head(pr_slice_str(s), width, ret_width).len;
+    if (s[fits] == '\0')
+        return fits;
+    size_t blank = pr_slice_rfind(pr_slice(s, fits + 1), ' ');
+    return blank == 0 || blank == SIZE_MAX ? fits : cli_width_head(pr_slice(s, blank), width, ret_width).len;
 }
 
 /* Prints one line of each cell; true: there is more to print. */
@@ -136,6 +126,7 @@ void cli_table_print(const struct cli_table *t, struct pr_buf *out)
 {
     size_t widths[CLI_COLUMNS_MAX] = {0};
     const char *head[CLI_COLUMNS_MAX];
+    locale_t begun = cli_widths_begin();
     for (size_t i = 0; i < t->n_columns; i++) {
         head[i] = t->headers[i] + (t->headers[i][0] == '>');
         widths[i] = t->with_headers ? width_of(head[i]) : 0;
@@ -147,6 +138,7 @@ void cli_table_print(const struct cli_table *t, struct pr_buf *out)
         print_row(t, head, widths, out);
     for (size_t i = 0; i + t->n_columns <= t->n_cells; i += t->n_columns)
         print_row(t, (const char *const *)t->cells + i, widths, out);
+    cli_widths_end(begun);
 }
 
 void cli_json_next_row(const struct cli *c, struct pr_buf *out)
