@@ -28,7 +28,8 @@
      "Customers need `tenant add`.\n"
      "Your applications share one suppression list and may share a domain.\n"
      "If there is no configuration yet, it first runs `init --service --yes` with the other options. Otherwise\n"
-     "Postrider must be running, and only --tls-cert, --tls-key and --http-api count, if the HTTP API is off.\n"},
+     "Postrider must be running: --http-api, --tls-cert and --tls-key then set up or change the HTTP API, and any\n"
+     "other option that differs from the configuration is refused.\n"},
     {"tenant", "list", "[PREFIX]", 0, 1, TAKES(LISTING, CLI_STATE), CLI_CUSTOMERS, cli_cmd_customer_list,
      "list tenants",
      "Configured tenants come first and are read-only. --state deleted shows the progress of removals.\n"},

@@ -6,14 +6,17 @@
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
 #include "common/conf/delivery/local.h"
+#include "common/conf/member_admin.h"
+#include "common/conf/parse/value.h"
 #include "common/conf/suppression.h"
 #include "common/mail/address.h"
 #include "common/mail/mime/compose.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/daemons.h"
+#include "deploy/cli/commands/app/given.h"
 #include "deploy/cli/customers/print.h"
 
-enum { START_MS = 30000, STEP_MS = 100 };
+enum { START_MS = 30000, STEP_MS = 100, HTTPS_PORT = 443 };
 
 static const struct kind {
     const char *name, *dialect, *lines;
@@ -34,7 +37,9 @@ struct app {
     bool own_domain;    /* the configuration has the domain's key, so the tenant needs none */
     bool shared_domain; /* another application of the operator has it */
     bool verified;
-    bool restart;
+    struct app_http http; /* its address lasts only until the configuration is loaded again */
+    bool proxied;         /* the application cannot use the HTTP API without a proxy that adds TLS */
+    struct pr_arena arena;
 };
 
 #define SET(a, ...) cli_config_set_together((a)->c, (const char *const[]){__VA_ARGS__, NULL})
@@ -63,33 +68,44 @@ static int write_first(const struct app *a)
     return code != CLI_OK ? code : SET(a, "reputation.guard.exempt_transactional", "true");
 }
 
-/* 0: nothing listens for this kind of application. */
-static unsigned port_of(const struct app *a)
+/* 0: there is none. */
+static unsigned submission_port(const struct pr_config *config)
 {
-    const struct pr_config *config = a->to.api.config;
-    if (a->kind->dialect != NULL)
-        return config->ingress.http.address.port;
     for (size_t i = 0; i < config->ingress.n_listeners; i++)
         if (config->ingress.listeners[i].kind == PR_LISTENER_SUBMISSION)
             return config->ingress.listeners[i].address.port;
     return 0;
 }
 
-static int open_port(struct app *a)
+/* Finds where the application will connect, before anything is changed. */
+static int plan_port(struct app *a)
+{
+    const struct pr_config *config = a->to.api.config;
+    bool by_http = a->kind->dialect != NULL;
+    bool takes_url = strstr(a->kind->lines, "{{url}}") != NULL; /* the other libraries always use HTTPS */
+    PR_TRY(cli_app_plan_http(a->c, config, by_http, &a->arena, &a->http));
+    if (!by_http && submission_port(config) == 0)
+        return cli_fail(CLI_REFUSED, "%s sends by SMTP: first add a listener of the kind submission", a->kind->name);
+    a->proxied = by_http && !a->http.has_tls && (!takes_url || a->http.address.host == NULL);
+    if (a->proxied && config->feedback.unsubscribe.address.port == HTTPS_PORT)
+        return cli_fail(CLI_USAGE, "%s needs the HTTP API with TLS: give --http-api, --tls-cert and --tls-key",
+                        a->kind->name);
+    return CLI_OK;
+}
+
+static int change_http(const struct app *a)
 {
     const char *const *values = a->c->values;
-    if (a->kind->dialect == NULL)
-        return cli_fail(CLI_REFUSED, "%s sends by SMTP: first add a listener of the kind submission", a->kind->name);
-    if (a->to.api.config->ingress.http.address.unix_path != NULL)
-        return CLI_OK;
-    if (values[CLI_TLS_CERT] == NULL || values[CLI_TLS_KEY] == NULL || values[CLI_TLS_CERT][0] != '/' ||
-        values[CLI_TLS_KEY][0] != '/' || access(values[CLI_TLS_CERT], R_OK) != 0 ||
-        access(values[CLI_TLS_KEY], R_OK) != 0)
-        return cli_fail(CLI_USAGE,
-                        "the HTTP API is off: give --tls-cert and --tls-key, as absolute paths of readable files");
-    a->restart = true;
-    return SET(a, "ingress.http.address", values[CLI_HTTP_API] != NULL ? values[CLI_HTTP_API] : "0.0.0.0:8443",
-               "ingress.http.certificate", values[CLI_TLS_CERT], "ingress.http.key", values[CLI_TLS_KEY]);
+    struct pr_buf address = {0};
+    pr_conf_hostport_text(&a->http.address, &address);
+    int code = a->http.new_certificate
+                   ? SET(a, "ingress.http.address", pr_buf_cstr(&address), "ingress.http.certificate",
+                         values[CLI_TLS_CERT], "ingress.http.key", values[CLI_TLS_KEY])
+                   : SET(a, "ingress.http.address", pr_buf_cstr(&address));
+    if (code == CLI_OK && pr_hostport_is_set(&a->to.api.config->ingress.http.address))
+        cli_note("this changes the HTTP API for its other clients too");
+    pr_buf_fini(&address);
+    return code;
 }
 
 static int extend(struct app *a, const char *setting, const struct pr_conf_names *present, const char *name)
@@ -108,7 +124,7 @@ static int extend(struct app *a, const char *setting, const struct pr_conf_names
 static int configure(struct app *a)
 {
     const struct pr_config *config = a->to.api.config;
-    int code = port_of(a) == 0 ? open_port(a) : CLI_OK;
+    int code = a->http.changes ? change_http(a) : CLI_OK;
     if (code == CLI_OK && a->kind->dialect != NULL)
         code = extend(a, "ingress.dialects", &config->ingress.dialects, a->kind->dialect);
     if (code == CLI_OK)
@@ -209,17 +225,29 @@ static struct pr_slice value_of(void *values, struct pr_slice name)
     return pr_slice_str(json_string_value(json_object_getn(values, name.ptr, name.len)));
 }
 
+/* A certificate is for the host name. Without one, the address itself is what surely works. */
+static json_t *url_of(const struct app *a, unsigned port)
+{
+    const struct pr_config *config = a->to.api.config;
+    struct pr_buf address = {0};
+    if (a->http.has_tls || a->proxied)
+        return json_sprintf("https://%s:%u", config->hostname, port);
+    pr_config_http_address(config, &config->ingress.http.address, &address);
+    json_t *url = json_sprintf("http://%s", pr_buf_cstr(&address));
+    pr_buf_fini(&address);
+    return url;
+}
+
 static int print(struct app *a)
 {
     const struct pr_config *config = a->to.api.config;
     const json_t *credentials = json_object_get(a->tenant, "credentials");
-    bool proxied = a->kind->dialect != NULL && (config->ingress.http.certificate == NULL || port_of(a) == 0);
-    unsigned port = proxied ? 443 : port_of(a);
+    bool by_http = a->kind->dialect != NULL;
+    unsigned port = !by_http ? submission_port(config) : a->proxied ? HTTPS_PORT : config->ingress.http.address.port;
     struct pr_buf lines = {0};
     struct pr_slice missing;
     json_t *values = json_pack("{s:s, s:s, s:s, s:o, s:o}", "tenant", a->name, "domain", pr_buf_cstr(&a->domain),
-                               "host", config->hostname, "port", json_sprintf("%u", port), "url",
-                               json_sprintf("https://%s:%u", config->hostname, port));
+                               "host", config->hostname, "port", json_sprintf("%u", port), "url", url_of(a, port));
     for (size_t i = 0; i < json_array_size(credentials); i++)
         (void)json_object_set(values, cli_api_str(json_array_get(credentials, i), "label"),
                               json_object_get(json_array_get(credentials, i), "secret"));
@@ -229,12 +257,15 @@ static int print(struct app *a)
     int code = cli_customer_print(a->c, CUST_TENANT, a->tenant);
     if (code == CLI_OK && a->c->output == CLI_TABLE)
         code = cli_print(&lines);
-    if (proxied)
+    if (a->proxied)
         cli_note("ingress.http has no certificate, so these lines are for a proxy with TLS on port 443");
+    else if (by_http && !a->http.has_tls)
+        cli_note("this URL has no TLS. An application on another machine needs the URL of your proxy, or "
+                 "ingress.http.address with a certificate and key");
     if (!a->own_domain && !a->verified)
         cli_note("publish the DNS records %s, and run: postrider domain verify %s",
                  a->shared_domain ? "that `postrider domain show` prints" : "above", a->domain.ptr);
-    if (a->first || a->restart)
+    if (a->first || a->http.changes)
         cli_note(a->first ? "now publish the DNS records, and start Postrider" : "now restart Postrider");
     pr_buf_wipe(&lines);
     json_decref(values);
@@ -260,6 +291,10 @@ int cli_cmd_app_add(struct cli *c)
     int code = a.first ? write_first(&a) : CLI_OK;
     if (code == CLI_OK)
         code = cli_api_init(&a.to.api, c);
+    if (code == CLI_OK && !a.first)
+        code = cli_app_check_options(c, a.to.api.config);
+    if (code == CLI_OK)
+        code = plan_port(&a);
     for (size_t i = 0; code == CLI_OK && i < a.to.api.config->dkim.n_keys; i++)
         a.own_domain |= pr_slice_ieq_str(pr_buf_slice(&a.domain), a.to.api.config->dkim.keys[i].domain);
     if (code == CLI_OK && !a.first && !a.own_domain)
@@ -273,6 +308,7 @@ int cli_cmd_app_add(struct cli *c)
     if (code == CLI_OK)
         code = print(&a);
     pr_buf_fini(&a.domain);
+    pr_arena_fini(&a.arena);
     json_decref(a.tenant);
     cli_api_fini(&a.to.api);
     pr_buf_fini(&scratch);
