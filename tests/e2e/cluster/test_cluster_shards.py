@@ -37,7 +37,7 @@ def c():
         "ingress": {"http": {"address": f"127.0.0.1:{port}", "tokens": c.dir + "/tokens"}},
         "feedback": {
             "keys": [{"secret": SECRET}],
-            "verp": {"classes": ["bulk"], "domain": "bounces.example", "keep_aligned": False},
+            "verp": {"classes": ["bulk"], "domain": "bounces.src.example"},
             "unsubscribe": {"url": "https://u.ours.example", "address": f"127.0.0.1:{c.web}"},
         },
     }

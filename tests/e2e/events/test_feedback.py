@@ -208,7 +208,7 @@ def test_a_dead_member_is_no_dead_list(b, fresh):
 def test_only_its_own_link_names_a_forgotten_recipient(box):
     """Everybody has a valid return path, and may have got another's link in a forward."""
     box.start(config={"events": {"keep": "1s"}, "suppression": {"enabled": True},
-                      "feedback": {"keys": [{"secret": SECRET}], "verp": {"classes": ["bulk"], "domain": "bounces.example", "keep_aligned": False},
+                      "feedback": {"keys": [{"secret": SECRET}], "verp": {"classes": ["bulk"], "domain": "bounces.src.example"},
                                    "unsubscribe": {"url": URL, "address": f"127.0.0.1:{free_port()}"}}})
     box.submit(["ann@dest.example", "bob@dest.example"], mail(extra=BULK))
     ann, bob = box.sink.one("ann@dest.example"), box.sink.one("bob@dest.example")

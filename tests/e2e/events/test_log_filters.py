@@ -38,7 +38,7 @@ def b():
         "sources": [{"name": "ip1", "ipv4": "127.0.0.1"}],
         "pools": [{"name": "default", "sources": ["ip1"]}],
         "feedback": {"keys": [{"secret": SECRET}],
-                     "verp": {"classes": ["bulk"], "domain": "bounces.example", "keep_aligned": False},
+                     "verp": {"classes": ["bulk"], "domain": "bounces.example"},
                      "complaint_addresses": [FBL]},
     })
     for domain in ("firm.example", "gmail.com"):

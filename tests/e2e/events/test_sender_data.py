@@ -48,11 +48,11 @@ def b():
         "routes": [{"domain": "old.example", "via": f"[{b.old.host}]:{b.old.port}"}],
         "ingress": {
             "threads": 1,
-            "http": {"address": f"127.0.0.1:{http}", "tokens": b.dir + "/tokens", "tags_in_header": False},
+            "http": {"address": f"127.0.0.1:{http}", "tokens": b.dir + "/tokens"},
         },
         "feedback": {
             "keys": [{"secret": SECRET}],
-            "verp": {"classes": ["bulk"], "domain": "bounces.example", "keep_aligned": False},
+            "verp": {"classes": ["bulk"], "domain": "bounces.src.example"},
             "unsubscribe": {"url": URL, "address": f"127.0.0.1:{b.web}"},
         },
         "events": {

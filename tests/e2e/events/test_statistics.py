@@ -21,7 +21,7 @@ CONFIG = {
     "queue": {"retry": ["1h"], "delay_warning": "0s"},
     "feedback": {
         "keys": [{"secret": SECRET}],
-        "verp": {"classes": ["bulk"], "domain": "bounces.example", "keep_aligned": False},
+        "verp": {"classes": ["bulk"], "domain": "bounces.src.example"},
     },
     "providers": [{"name": "big", "domains": ["dest.example"]}],
 }
@@ -84,7 +84,7 @@ def test_a_submitted_recipient_counts_once_at_its_provider(box):
 def test_a_late_report_counts_once_on_the_day_of_its_mail(box):
     now = int(time.time())
     for ago in (5, 5, 3):
-        path = return_path(days_ago=ago, message=(now - ago * DAY) * 1000 << 22)  # an id begins with its time
+        path = return_path(days_ago=ago, domain="bounces.src.example", message=(now - ago * DAY) * 1000 << 22)  # an id begins with its time
         box.submit(path, status("old@dest.example", "failed", "5.1.6"), sender="", source=STRANGER)
 
     def counted():
@@ -189,7 +189,7 @@ def test_back_offs_are_remembered(box):
 def test_a_tenant_sees_the_back_offs_of_its_mail(box):
     now, secret = int(time.time()), Customers(box).add_tenant("shop")["credentials"][0]["secret"]
     Customers(box).add_domain("shop", "shop.example")
-    seen = {"ip1": "", "shop.example": "why", "bounces.shop.example": "why", "bounces.example": ""}
+    seen = {"ip1": "", "shop.example": "why", "bounces.shop.example": "why", "bounces.src.example": ""}
     backoffs = [
         {
             "provider": "strict",
@@ -212,8 +212,8 @@ def test_a_tenant_sees_the_back_offs_of_its_mail(box):
     "path, query", [("", {"group": "tenant", "step": "auto"}), ("/refusals", {}), ("/backoffs", {})]
 )
 def test_answers_are_as_documented(box, path, query):
-    doc = box.api.get("/api/v1/openapi.json")
-    schema = doc["paths"][STATS + path]["get"]["responses"]["200"]["content"]["application/json"]["schema"]
+    doc = box.api.get("/api/v2/openapi.json")
+    schema = doc["paths"]["/api/v2/stats" + path]["get"]["responses"]["200"]["content"]["application/json"]["schema"]
     for part in doc["components"]["schemas"].values():
         part.update(additionalProperties=False, required=list(part.get("properties", ())))
     jsonschema.validate(box.api.get(STATS + path, **query), {**schema, "components": doc["components"]})

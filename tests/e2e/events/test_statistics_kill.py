@@ -68,7 +68,7 @@ class Site(Cluster):
             "ingress": {"http": {"address": f"127.0.0.1:{self.http_port}", "tokens": self.dir + "/tokens"}},
             "feedback": {
                 "keys": [{"secret": SECRET}],
-                "verp": {"classes": ["bulk"], "domain": "bounces.example", "keep_aligned": False},
+                "verp": {"classes": ["bulk"], "domain": "bounces.src.example"},
                 "complaint_addresses": ["fbl@loops.example"],
                 "unsubscribe": {"url": "https://u.ours.example", "address": f"127.0.0.1:{self.web}"},
             },

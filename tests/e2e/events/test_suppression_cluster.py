@@ -32,7 +32,7 @@ def c():
         c.start(config={"log": {"level": "info"}, "suppression": {"at_injection": "refuse"}, "limits": [{"destination": "dest.example", "connections": 8}],
                         "customers": {"own_tenants": ["wiki", "forum"]},
                         "ingress": {"http": {"address": f"127.0.0.1:{port}", "tokens": c.dir + "/tokens"}},
-                        "feedback": {"keys": [{"secret": "what nobody can guess"}], "verp": {"classes": ["bulk"], "domain": "bounces.example", "keep_aligned": False},
+                        "feedback": {"keys": [{"secret": "what nobody can guess"}], "verp": {"classes": ["bulk"], "domain": "bounces.src.example"},
                                      "complaint_addresses": ["fbl@loops.example"],
                                      "unsubscribe": {"url": "https://u.ours.example", "address": f"127.0.0.1:{c.web}"}}})
         c.wait_spread()

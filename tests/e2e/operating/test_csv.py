@@ -37,7 +37,7 @@ def site():
         box.sink.rules["rcpt"] = lambda _, to: "550 5.1.1 no such user"
         config = {feature: {"enabled": True} for feature in ("events", "statistics", "suppression")}
         config["ingress"] = {"http": {"address": f"127.0.0.1:{app.port}", "tokens": box.dir + "/tokens"}}
-        box.start(config={**config, "count_refusals": False, "admin": {"dashboard": box.web, "loopback": "admin"}})
+        box.start(config={**config, "admin": {"dashboard": box.web, "loopback": "admin"}})
         for more in ({"release_in": 86400}, {"metadata": {"a": 1}}):
             people = [f"+r{i}@dest.example" for i in range(MAILS)]
             app.ok(simple(None, recipients=people, subject=FORMULA, campaign="spring", notify="never", **more))

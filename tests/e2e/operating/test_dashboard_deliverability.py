@@ -25,7 +25,7 @@ CONFIG = {
     "statistics": {"enabled": True, "sample_data": True},
     "feedback": {
         "keys": [{"secret": SECRET}],
-        "verp": {"classes": ["bulk"], "domain": "bounces.example", "keep_aligned": False},
+        "verp": {"classes": ["bulk"], "domain": "bounces.src.example"},
     },
 }
 pytestmark = [
@@ -286,7 +286,8 @@ def test_dropped_mail_is_found(page, shared):
 
 
 def test_a_bounce_of_a_forgotten_message_is_listed(page, shared):
-    shared.submit(return_path(), status("old@dest.example", "failed", "5.1.6"), sender="", source=STRANGER)
+    path = return_path(domain="bounces.src.example")
+    shared.submit(path, status("old@dest.example", "failed", "5.1.6"), sender="", source=STRANGER)
     wait_until(lambda: shared.api.get("/api/v1/stats")["total"]["bounced_later"], 60, poll=0.2)
     page.sign_in(TOKEN, "#/deliverability?events=bounced_later")
     ((_, mail, _, _),) = page.rows("#behind")

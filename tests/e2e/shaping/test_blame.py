@@ -38,7 +38,7 @@ def box(request):
             "events": {"enabled": True},
             "feedback": {
                 "keys": [{"secret": "a secret for this test only"}],
-                "verp": {"classes": ["bulk"], "domain": "bounces.service.example", "keep_aligned": False},
+                "verp": {"classes": ["bulk"], "domain": "bounces.service.example"},
             },
             "sources": [
                 {"name": "out1", "ipv4": OUT1, "ehlo": "out1.test.example"},
@@ -185,8 +185,8 @@ def test_forged_forwarded_mail_does_not_stop_its_authors_own(box, domain):
         (
             "your SPF domain [bounces.service.example 35]",
             ("sender", "bounces.service.example"),
-            {"fields": "X-Class: bulk\r\n"},
-            {},
+            {"author": "a@service.example", "fields": "X-Class: bulk\r\n"},
+            {"author": "a@service.example"},
         ),
         (
             "one of your URL domains",

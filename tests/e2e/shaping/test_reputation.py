@@ -23,7 +23,7 @@ CONFIG = {
     },
     "feedback": {
         "keys": [{"secret": "what nobody can guess"}],
-        "verp": {"classes": ["bulk"], "domain": "bounces.example", "keep_aligned": False},
+        "verp": {"classes": ["bulk"], "domain": "bounces.src.example"},
         "complaint_addresses": ["fbl@loops.example"],
     },
     "providers": [{"name": "big", "domains": ["dest.example"]}],
@@ -296,7 +296,7 @@ def test_many_tenants(b):
 def test_a_new_leader_goes_on():
     c = Cluster("reputation")
     try:
-        start(c, {"reputation": {"guard": {"exempt_transactional": False, "by_class": False}}})
+        start(c)
         for tenant, dead, event in (("slow", 1, "guard_slowed"), ("forgiven", 9, "guard_suspended")):
             mailing(c, dead, tenant)
             tripped(c, tenant, event)
@@ -305,7 +305,7 @@ def test_a_new_leader_goes_on():
         rounds(c, node=c.wait_leaders()[0])
         wait_until(lambda: sum(v for n in c.running() for name, _, v in c.admin(n).metrics().samples
                                if name == "postrider_guard_suspensions") == 1)
-        sent = waiting(c, "code", "slow", None, "transactional")
+        sent = waiting(c, "code", "slow", None, "normal")
         assert (told(c, "slow"), told(c, "forgiven")) == (["guard_slowed"], ["guard_suspended", "guard_lifted"])
         Cli(c).ok("tenant", "resume", "slow")
         c.sink.wait("code@dest.example", sent)
