@@ -12,7 +12,7 @@ render() {
     {
         echo "# Made from deploy/helm/postrider by deploy/kustomize/generate.sh: change the chart, not this file."
         "$helm" template postrider ../helm/postrider --namespace postrider --skip-tests --kube-version 1.31 \
-            --set monitoring.dashboard=false,upgradeCheck=false,ingress.privatePort=true ${2:+--values "$2"} 2>/dev/null |
+            --set monitoring.dashboard=false,upgradeCheck=false ${2:+--values "$2"} 2>/dev/null |
             sed -e '/^ *app.kubernetes.io\/managed-by: /d' -e '/^ *helm.sh\/chart: /d' -e '/^# Source: /d'
     } >"$out/$1/postrider.yaml"
 }

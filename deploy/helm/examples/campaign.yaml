@@ -4,7 +4,6 @@
 #   kubectl -n mail create secret generic sending --from-file=first/2026-11.example.com.pem --from-file=first/feedback.secret
 secretMounts: {sending: sending} # at /etc/postrider/sending
 config:
-  written_for: 0.6.0
   dkim:
     also_sign_as: example.com
     keys:

@@ -3,5 +3,3 @@ scheduler: {replicas: 1, shards: 2, spreadNodes: false, storage: {size: 1Gi}}
 ingress: {replicas: 1, service: {type: ClusterIP}}
 deliverer: {replicas: 1}
 test: {enabled: true}
-config:
-  written_for: 0.6.0

@@ -3,7 +3,6 @@
 #   kubectl -n mail create secret generic dkim --from-file=2026-11.example.com.pem
 secretMounts: {dkim: dkim} # at /etc/postrider/dkim
 config:
-  written_for: 0.6.0
   dkim:
     keys:
       - {domain: example.com, selector: 2026-11, key_file: /etc/postrider/dkim/2026-11.example.com.pem}

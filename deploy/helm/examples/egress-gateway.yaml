@@ -13,5 +13,4 @@
 deliverer:
   podLabels: {mail.example.com/egress: a}
 config:
-  written_for: 0.6.0
   delivery: {ehlo: out1.example.com} # the name that 192.0.2.11 resolves to

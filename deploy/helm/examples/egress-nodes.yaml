@@ -6,7 +6,6 @@ deliverer:
   hostNetwork: true
   nodeSelector: {mail.example.com/egress: "true"}
 config:
-  written_for: 0.6.0
   sources: # each is used by the deliverer on the node that has the address
     - {name: out1, ipv4: 192.0.2.11, ehlo: out1.example.com}
     - {name: out2, ipv4: 192.0.2.12, ehlo: out2.example.com}

@@ -5,7 +5,6 @@ deliverer:
     - {name: default, hostname: out1.example.com, podLabels: {mail.example.com/egress: a}}
     - {name: newsletters, hostname: out2.example.com, podLabels: {mail.example.com/egress: b}, replicas: 1}
 config:
-  written_for: 0.6.0
   sources:
     - {name: out1, ipv4: 192.0.2.11, ehlo: out1.example.com, gateway: true, deliverers: [out1.example.com]}
     - {name: out2, ipv4: 192.0.2.12, ehlo: out2.example.com, gateway: true, deliverers: [out2.example.com]}

@@ -6,7 +6,6 @@ deliverer:
 networkPolicy:
   delivererPorts: [1080] # nothing leaves but through the proxy
 config:
-  written_for: 0.6.0
   sources:
     - {name: out1, ipv4: 192.0.2.11, ehlo: out1.example.com, proxy: {protocol: proxy_v2, address: "10.0.0.5:1080"}}
     - {name: out2, ipv4: 192.0.2.12, ehlo: out2.example.com, proxy: {protocol: proxy_v2, address: "10.0.0.5:1080"}}

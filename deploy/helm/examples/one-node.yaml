@@ -1,5 +1,5 @@
 # For a Kubernetes cluster of one node: one pod of each role. If the node's disk fails, the queue is lost.
-# It only sizes the release: add it to your values, which have config.written_for.
+# It only sizes the release: add it to your values.
 scheduler:
   replicas: 1
   shards: 2

@@ -26,7 +26,6 @@ customers:
       domains: [wiki.example]
       credentials: [{label: app}]
 config:
-  written_for: 0.6.0
   ingress:
     http: {address: "[::]:8025", proxy_networks: [10.0.0.0/8]}
   dkim:

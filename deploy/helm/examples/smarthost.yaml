@@ -3,7 +3,6 @@
 # A new password in the Secret is noticed within about a minute.
 secretMounts: {relay: relay} # at /etc/postrider/relay
 config:
-  written_for: 0.6.0
   routes:
     - {domain: "*", via: "[smtp.provider.example]:587"}
     # Our own mailboxes are not at the provider's.

@@ -28,7 +28,6 @@ podSecurityContext: {}        # merged into that of every pod
 # RELEASE-postrider-keys, or adds what it lacks. It never changes an entry.
 keys:
   existingSecret: ""          # your own instead; then there is no Job
-  joinSecrets: null           # true: it has join secrets; false: it is one of deploy/helm/make-keys.sh. By default each pod looks
 
 # TLS for the admin API, the dashboard and the schedulers' metrics. Without it tokens cross the network in clear.
 adminTls:
@@ -66,7 +65,6 @@ masterKeys:
 # Merged into postrider.yaml, where it replaces what the chart sets. docs/configuration.md has every setting. Pods notice a change within
 # about a minute, without a restart; only settings marked *Restart* there restart the pods of the roles that use them.
 config: {}
-#  written_for: 0.6.0         # begin with this: it turns on provider limits, suppression, events and statistics
 #  routes:
 #    - {domain: example.com, via: "[10.0.0.20]:25"}
 
@@ -82,11 +80,11 @@ scheduler:
     size: 20Gi
     className: ""             # default: the cluster's default class
   # Adds schedulers when their CPU use, in percent of the request, or one of further HPA metrics stays high. It never removes one.
-  # omitReplicas: true, the default in a new release, leaves `replicas` out of the StatefulSet: docs/start/kubernetes.md
-  autoscaling: {enabled: false, maxReplicas: 9, cpu: 70, metrics: [], omitReplicas: null}
+  # omitReplicas: true leaves `replicas` out of the StatefulSet: docs/start/kubernetes.md
+  autoscaling: {enabled: false, maxReplicas: 9, cpu: 70, metrics: [], omitReplicas: true}
   terminationGracePeriodSeconds: 3600 # the time that a scheduler has to give its replicas away when there are to be fewer
   spreadNodes: true           # spreads schedulers evenly over at least three nodes; false for smaller clusters
-  onePerNode: null            # true: they never share a node. Default in a new release: spreadNodes
+  onePerNode: null            # true: they never share a node. Default: spreadNodes
   resources: {requests: {cpu: 500m, memory: 1Gi}, limits: {memory: 2Gi}}
   nodeSelector: {}
   tolerations: []
@@ -109,8 +107,8 @@ ingress:
   service: {type: LoadBalancer, annotations: {}, labels: {}, loadBalancerClass: "", spec: {}}
   trustedNetworks: []         # clients that may send to any domain, such as the network of your pods; default: none
   # true: applications in the cluster send to the Service RELEASE-postrider-private, and trustedNetworks count only there.
-  # false: they count on the published port. Default: true from config.written_for 0.6.0 on.
-  privatePort: null
+  # false: they count on the published port.
+  privatePort: true
   ownDomains: []
   relayDomains: []
   submission: false           # opens 587 and 465 for the credentials of stored tenants; needs tls
@@ -169,7 +167,7 @@ backup:
   every: ""                   # default: that of the setting backup.every
   keep: 7
   restore: false              # true: schedulers with empty volumes start from the newest backup
-  # The older way: a CronJob runs `postrider snapshot save` to a volume of its own, unencrypted and without the master key.
+  # Alternatively, a CronJob runs `postrider snapshot save` to a volume of its own, unencrypted and without the master key.
   enabled: false
   schedule: "17 3 * * *"
   existingClaim: ""           # default: the chart makes one, which stays when the release is removed
@@ -179,8 +177,8 @@ backup:
 # Secrets with keys or passwords: {dkim: my-keys} mounts the Secret my-keys at /etc/postrider/dkim.
 secretMounts: {}
 # true: ingresses and deliverers do not get the files that only other roles' settings name, so an ingress has no DKIM key or relay password.
-# false: every pod gets all of secretMounts. Default: true from config.written_for 0.6.0 on.
-separateSecrets: null
+# false: every pod gets all of secretMounts.
+separateSecrets: true
 # Other volumes for every pod. A later values file replaces these lists.
 extraVolumes: []
 extraVolumeMounts: []

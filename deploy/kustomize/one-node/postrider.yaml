@@ -239,6 +239,18 @@ data:
         token: file:/etc/postrider/keys/admin.token
     cluster:
       address: ${env:POSTRIDER_ADDRESS:-}
+      founders:
+      - postrider-scheduler-0
+      join_secrets:
+      - name: scheduler
+        role: scheduler
+        secret: file:/etc/postrider/keys/admin.token
+      - name: ingress
+        role: ingress
+        secret: file:/etc/postrider/keys/ingress.secret
+      - name: deliverer
+        role: deliverer
+        secret: file:/etc/postrider/keys/deliverer.secret
       replace_after: 1m
       seeds:
       - tcp://postrider-scheduler.postrider.svc:7101
@@ -248,8 +260,6 @@ data:
     delivery:
       connections: 500
     hostname: mail.example.com
-    include:
-    - ${env:POSTRIDER_LISTED_KEY:+listed-}keys.yaml
     ingress:
       listeners:
       - address: '[::]:2525'
@@ -267,32 +277,6 @@ data:
       shards: 2
     reload_on_change: true
     runtime_dir: /run/postrider
-  keys.yaml: |
-    cluster:
-      founders:
-      - postrider-scheduler-0
-      join_secrets:
-      - name: scheduler
-        role: scheduler
-        secret: file:/etc/postrider/keys/admin.token
-      - name: ingress
-        role: ingress
-        secret: file:/etc/postrider/keys/ingress.secret
-      - name: deliverer
-        role: deliverer
-        secret: file:/etc/postrider/keys/deliverer.secret
-  listed-keys.yaml: |
-    cluster:
-      join_secrets:
-      - name: scheduler
-        role: scheduler
-        secret: file:/etc/postrider/keys/admin.token
-      keys: /etc/postrider/keys/${env:POSTRIDER_KEYS:-own}
-      nodes:
-      - address: tcp://postrider-scheduler-0.postrider-scheduler.postrider.svc:7101
-        admin: postrider-scheduler-0.postrider-scheduler.postrider.svc:7104
-        key: ${file:/etc/postrider/keys/public/postrider-scheduler-0}
-        name: postrider-scheduler-0
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -474,9 +458,6 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: POSTRIDER_NODE_IP
               valueFrom: {fieldRef: {fieldPath: status.hostIP}}
-            # Only a Secret of make-keys.sh has this public key.
-            - name: POSTRIDER_LISTED_KEY
-              valueFrom: {secretKeyRef: {name: postrider-keys, key: postrider-scheduler-0.public, optional: true}}
           ports:
             - {name: admin, containerPort: 7106}
           startupProbe: {httpGet: {path: /startupz, port: admin}, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 720}
@@ -504,18 +485,8 @@ spec:
                   name: postrider-keys
                   items:
                     - {key: no.token, path: admin.token}
-              - secret:
-                  name: postrider-keys
-                  optional: true
-                  items:
                     - {key: no.secret, path: ingress.secret}
                     - {key: deliverer.secret, path: deliverer.secret}
-                    - {key: postrider-scheduler-0.public, path: public/postrider-scheduler-0}
-                    - {key: postrider-scheduler-1.public, path: public/postrider-scheduler-1}
-                    - {key: postrider-scheduler-2.public, path: public/postrider-scheduler-2}
-                    - {key: postrider-scheduler-3.public, path: public/postrider-scheduler-3}
-                    - {key: postrider-scheduler-4.public, path: public/postrider-scheduler-4}
-                    - {key: deliverer.key, path: own/deliverer.key}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -590,9 +561,6 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: POSTRIDER_NODE_IP
               valueFrom: {fieldRef: {fieldPath: status.hostIP}}
-            # Only a Secret of make-keys.sh has this public key.
-            - name: POSTRIDER_LISTED_KEY
-              valueFrom: {secretKeyRef: {name: postrider-keys, key: postrider-scheduler-0.public, optional: true}}
           ports:
             - {name: admin, containerPort: 7105}
             - {name: smtp, containerPort: 2525}
@@ -623,18 +591,8 @@ spec:
                   name: postrider-keys
                   items:
                     - {key: no.token, path: admin.token}
-              - secret:
-                  name: postrider-keys
-                  optional: true
-                  items:
                     - {key: ingress.secret, path: ingress.secret}
                     - {key: no.secret, path: deliverer.secret}
-                    - {key: postrider-scheduler-0.public, path: public/postrider-scheduler-0}
-                    - {key: postrider-scheduler-1.public, path: public/postrider-scheduler-1}
-                    - {key: postrider-scheduler-2.public, path: public/postrider-scheduler-2}
-                    - {key: postrider-scheduler-3.public, path: public/postrider-scheduler-3}
-                    - {key: postrider-scheduler-4.public, path: public/postrider-scheduler-4}
-                    - {key: ingress.key, path: own/ingress.key}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -722,16 +680,13 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: POSTRIDER_NODE_IP
               valueFrom: {fieldRef: {fieldPath: status.hostIP}}
-            - name: POSTRIDER_KEYS
+            - name: POSTRIDER_POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POSTRIDER_ADDRESS
-              value: tcp://$(POSTRIDER_KEYS).postrider-scheduler.postrider.svc:7101
+              value: tcp://$(POSTRIDER_POD_NAME).postrider-scheduler.postrider.svc:7101
             # Kubernetes copies this label from the node since 1.35. Without it the variable is empty.
             - name: POSTRIDER_ZONE
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
-            # Only a Secret of make-keys.sh has this public key.
-            - name: POSTRIDER_LISTED_KEY
-              valueFrom: {secretKeyRef: {name: postrider-keys, key: postrider-scheduler-0.public, optional: true}}
           resources:
             limits:
               memory: 2Gi
@@ -763,16 +718,13 @@ spec:
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
             - name: POSTRIDER_NODE_IP
               valueFrom: {fieldRef: {fieldPath: status.hostIP}}
-            - name: POSTRIDER_KEYS
+            - name: POSTRIDER_POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: POSTRIDER_ADDRESS
-              value: tcp://$(POSTRIDER_KEYS).postrider-scheduler.postrider.svc:7101
+              value: tcp://$(POSTRIDER_POD_NAME).postrider-scheduler.postrider.svc:7101
             # Kubernetes copies this label from the node since 1.35. Without it the variable is empty.
             - name: POSTRIDER_ZONE
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
-            # Only a Secret of make-keys.sh has this public key.
-            - name: POSTRIDER_LISTED_KEY
-              valueFrom: {secretKeyRef: {name: postrider-keys, key: postrider-scheduler-0.public, optional: true}}
           ports:
             - {name: control, containerPort: 7101}
             - {name: bulk, containerPort: 7102}
@@ -802,124 +754,13 @@ spec:
                   name: postrider-keys
                   items:
                     - {key: admin.token, path: admin.token}
+                    - {key: ingress.secret, path: ingress.secret}
+                    - {key: deliverer.secret, path: deliverer.secret}
               - secret:
                   name: postrider-keys
                   optional: true
                   items:
                     - {key: recovery.key, path: recovery.key}
-                    - {key: ingress.secret, path: ingress.secret}
-                    - {key: deliverer.secret, path: deliverer.secret}
-                    - {key: postrider-scheduler-0.public, path: public/postrider-scheduler-0}
-                    - {key: postrider-scheduler-0.key, path: postrider-scheduler-0/scheduler.key}
-                    - {key: postrider-scheduler-1.public, path: public/postrider-scheduler-1}
-                    - {key: postrider-scheduler-1.key, path: postrider-scheduler-1/scheduler.key}
-                    - {key: postrider-scheduler-2.public, path: public/postrider-scheduler-2}
-                    - {key: postrider-scheduler-2.key, path: postrider-scheduler-2/scheduler.key}
-                    - {key: postrider-scheduler-3.public, path: public/postrider-scheduler-3}
-                    - {key: postrider-scheduler-3.key, path: postrider-scheduler-3/scheduler.key}
-                    - {key: postrider-scheduler-4.public, path: public/postrider-scheduler-4}
-                    - {key: postrider-scheduler-4.key, path: postrider-scheduler-4/scheduler.key}
-                    # Further schedulers make their own keys, but must know those of ingresses and deliverers too.
-                    - {key: allowed, path: postrider-scheduler-0/allowed}
-                    - {key: allowed, path: postrider-scheduler-1/allowed}
-                    - {key: allowed, path: postrider-scheduler-2/allowed}
-                    - {key: allowed, path: postrider-scheduler-3/allowed}
-                    - {key: allowed, path: postrider-scheduler-4/allowed}
-                    - {key: allowed, path: postrider-scheduler-5/allowed}
-                    - {key: allowed, path: postrider-scheduler-6/allowed}
-                    - {key: allowed, path: postrider-scheduler-7/allowed}
-                    - {key: allowed, path: postrider-scheduler-8/allowed}
-                    - {key: allowed, path: postrider-scheduler-9/allowed}
-                    - {key: allowed, path: postrider-scheduler-10/allowed}
-                    - {key: allowed, path: postrider-scheduler-11/allowed}
-                    - {key: allowed, path: postrider-scheduler-12/allowed}
-                    - {key: allowed, path: postrider-scheduler-13/allowed}
-                    - {key: allowed, path: postrider-scheduler-14/allowed}
-                    - {key: allowed, path: postrider-scheduler-15/allowed}
-                    - {key: allowed, path: postrider-scheduler-16/allowed}
-                    - {key: allowed, path: postrider-scheduler-17/allowed}
-                    - {key: allowed, path: postrider-scheduler-18/allowed}
-                    - {key: allowed, path: postrider-scheduler-19/allowed}
-                    - {key: allowed, path: postrider-scheduler-20/allowed}
-                    - {key: allowed, path: postrider-scheduler-21/allowed}
-                    - {key: allowed, path: postrider-scheduler-22/allowed}
-                    - {key: allowed, path: postrider-scheduler-23/allowed}
-                    - {key: allowed, path: postrider-scheduler-24/allowed}
-                    - {key: allowed, path: postrider-scheduler-25/allowed}
-                    - {key: allowed, path: postrider-scheduler-26/allowed}
-                    - {key: allowed, path: postrider-scheduler-27/allowed}
-                    - {key: allowed, path: postrider-scheduler-28/allowed}
-                    - {key: allowed, path: postrider-scheduler-29/allowed}
-                    - {key: allowed, path: postrider-scheduler-30/allowed}
-                    - {key: allowed, path: postrider-scheduler-31/allowed}
-                    - {key: allowed, path: postrider-scheduler-32/allowed}
-                    - {key: allowed, path: postrider-scheduler-33/allowed}
-                    - {key: allowed, path: postrider-scheduler-34/allowed}
-                    - {key: allowed, path: postrider-scheduler-35/allowed}
-                    - {key: allowed, path: postrider-scheduler-36/allowed}
-                    - {key: allowed, path: postrider-scheduler-37/allowed}
-                    - {key: allowed, path: postrider-scheduler-38/allowed}
-                    - {key: allowed, path: postrider-scheduler-39/allowed}
-                    - {key: allowed, path: postrider-scheduler-40/allowed}
-                    - {key: allowed, path: postrider-scheduler-41/allowed}
-                    - {key: allowed, path: postrider-scheduler-42/allowed}
-                    - {key: allowed, path: postrider-scheduler-43/allowed}
-                    - {key: allowed, path: postrider-scheduler-44/allowed}
-                    - {key: allowed, path: postrider-scheduler-45/allowed}
-                    - {key: allowed, path: postrider-scheduler-46/allowed}
-                    - {key: allowed, path: postrider-scheduler-47/allowed}
-                    - {key: allowed, path: postrider-scheduler-48/allowed}
-                    - {key: allowed, path: postrider-scheduler-49/allowed}
-                    - {key: allowed, path: postrider-scheduler-50/allowed}
-                    - {key: allowed, path: postrider-scheduler-51/allowed}
-                    - {key: allowed, path: postrider-scheduler-52/allowed}
-                    - {key: allowed, path: postrider-scheduler-53/allowed}
-                    - {key: allowed, path: postrider-scheduler-54/allowed}
-                    - {key: allowed, path: postrider-scheduler-55/allowed}
-                    - {key: allowed, path: postrider-scheduler-56/allowed}
-                    - {key: allowed, path: postrider-scheduler-57/allowed}
-                    - {key: allowed, path: postrider-scheduler-58/allowed}
-                    - {key: allowed, path: postrider-scheduler-59/allowed}
-                    - {key: allowed, path: postrider-scheduler-60/allowed}
-                    - {key: allowed, path: postrider-scheduler-61/allowed}
-                    - {key: allowed, path: postrider-scheduler-62/allowed}
-                    - {key: allowed, path: postrider-scheduler-63/allowed}
-                    - {key: allowed, path: postrider-scheduler-64/allowed}
-                    - {key: allowed, path: postrider-scheduler-65/allowed}
-                    - {key: allowed, path: postrider-scheduler-66/allowed}
-                    - {key: allowed, path: postrider-scheduler-67/allowed}
-                    - {key: allowed, path: postrider-scheduler-68/allowed}
-                    - {key: allowed, path: postrider-scheduler-69/allowed}
-                    - {key: allowed, path: postrider-scheduler-70/allowed}
-                    - {key: allowed, path: postrider-scheduler-71/allowed}
-                    - {key: allowed, path: postrider-scheduler-72/allowed}
-                    - {key: allowed, path: postrider-scheduler-73/allowed}
-                    - {key: allowed, path: postrider-scheduler-74/allowed}
-                    - {key: allowed, path: postrider-scheduler-75/allowed}
-                    - {key: allowed, path: postrider-scheduler-76/allowed}
-                    - {key: allowed, path: postrider-scheduler-77/allowed}
-                    - {key: allowed, path: postrider-scheduler-78/allowed}
-                    - {key: allowed, path: postrider-scheduler-79/allowed}
-                    - {key: allowed, path: postrider-scheduler-80/allowed}
-                    - {key: allowed, path: postrider-scheduler-81/allowed}
-                    - {key: allowed, path: postrider-scheduler-82/allowed}
-                    - {key: allowed, path: postrider-scheduler-83/allowed}
-                    - {key: allowed, path: postrider-scheduler-84/allowed}
-                    - {key: allowed, path: postrider-scheduler-85/allowed}
-                    - {key: allowed, path: postrider-scheduler-86/allowed}
-                    - {key: allowed, path: postrider-scheduler-87/allowed}
-                    - {key: allowed, path: postrider-scheduler-88/allowed}
-                    - {key: allowed, path: postrider-scheduler-89/allowed}
-                    - {key: allowed, path: postrider-scheduler-90/allowed}
-                    - {key: allowed, path: postrider-scheduler-91/allowed}
-                    - {key: allowed, path: postrider-scheduler-92/allowed}
-                    - {key: allowed, path: postrider-scheduler-93/allowed}
-                    - {key: allowed, path: postrider-scheduler-94/allowed}
-                    - {key: allowed, path: postrider-scheduler-95/allowed}
-                    - {key: allowed, path: postrider-scheduler-96/allowed}
-                    - {key: allowed, path: postrider-scheduler-97/allowed}
-                    - {key: allowed, path: postrider-scheduler-98/allowed}
-                    - {key: allowed, path: postrider-scheduler-99/allowed}
         - name: account
           projected:
             sources:

@@ -9,9 +9,10 @@ import subprocess
 import yaml
 
 from .admin import Admin
-from .box import ROOT, VERSION, Process, program, root_option, sanitizer_env
+from .box import BIN, ROOT, Process, program, root_option, sanitizer_env
 from .kube_secrets import serve_secrets
 from .ports import free_port
+from .smtp import Smtp, mail
 from .stateful_set import StatefulSet
 from .texts import replaced
 from .wait import wait_until
@@ -25,8 +26,8 @@ def helm(*args, values=None, program=HELM):
     return subprocess.run([program, *args, "-f", "-"], input=yaml.safe_dump(values or {}), capture_output=True, text=True, timeout=60)
 
 
-def render(values=None, *args, program=HELM):
-    r = helm("template", "mail", CHART, "--namespace", "post", *args, values=values, program=program)
+def render(values=None, *args, program=HELM, chart=CHART):
+    r = helm("template", "mail", chart, "--namespace", "post", *args, values=values, program=program)
     assert r.returncode == 0, r.stderr
     return [d for d in yaml.load_all(r.stdout, yaml.CSafeLoader) if d]
 
@@ -62,9 +63,9 @@ class Release:
     FULL = "mail-postrider"
     SCHEDULERS = ["mail-postrider-scheduler-" + n for n in "012345"]
 
-    def __init__(self, directory, values, listed=False):
-        """listed: there is a Secret of make-keys.sh already."""
-        self.dir = str(directory)
+    def __init__(self, directory, values, chart=CHART, image=BIN, secret=None):
+        """image: the folder of the programs that new pods run. secret: the release's Secret, if it is there already."""
+        self.dir, self.chart, self.image = str(directory), chart, image
         hosts = [f"127.0.1.{i + 1}" for i in range(len(self.SCHEDULERS))]
         self.hosts = dict(zip(self.SCHEDULERS, hosts))
         self.bus, self.sink = self._five_ports(hosts), free_port()
@@ -73,9 +74,8 @@ class Release:
         self.maps, self.pods, self.versions = {}, {}, 0
         self.mounted = {}  # the files of each Secret of secretMounts
         self.secrets = serve_secrets(self.set)
-        if listed:
-            made = subprocess.run([f"{ROOT}/deploy/helm/make-keys.sh", "mail"], capture_output=True, timeout=60, check=True)
-            self.secrets[f"{self.FULL}-keys"] = yaml.safe_load(made.stdout)
+        if secret:
+            self.secrets[f"{self.FULL}-keys"] = secret
         self.apply(values)
         code, said = self.make_secret()
         assert code == 0, said
@@ -104,7 +104,7 @@ class Release:
     # ---- what Helm and the API server do
 
     def render(self, values):
-        docs = render({**values, "config": {"written_for": VERSION, **values.get("config", {})}})
+        docs = render(values, chart=self.chart)
         maps = {d["metadata"]["name"]: d["data"] for d in docs if d["kind"] == "ConfigMap"}
         return maps, {name: spec for name, _, spec, _ in pods(docs)}
 
@@ -148,7 +148,7 @@ class Release:
         for c in containers:
             if c.get("restartPolicy") == "Always":
                 continue  # the sink, which start_sink stands for
-            env = {e["name"]: self._localise(pod, e["value"]) for e in c["env"] if "value" in e} | self._from_secret(c)
+            env = {e["name"]: self._localise(pod, e["value"]) for e in c["env"] if "value" in e} | self._value_from(pod, c)
             argv = [program(c["command"][0])] + [self._localise(pod, a) for a in c["command"][1:]]
             r = subprocess.run(argv, capture_output=True, text=True, timeout=100, env={**sanitizer_env(self.dir, pod), **env})
             said += r.stdout + r.stderr
@@ -158,9 +158,12 @@ class Release:
 
     # ---- what the kubelet does
 
-    def _from_secret(self, container):
-        keys = {e["name"]: e.get("valueFrom", {}).get("secretKeyRef", {}).get("key") for e in container["env"]}
-        return {name: self.secret[key].decode() for name, key in keys.items() if key in self.secret}
+    def _value_from(self, pod, container):
+        """The variables that have the pod's name, or an entry of the Secret."""
+        sources = {e["name"]: e.get("valueFrom", {}) for e in container["env"]}
+        keys = {name: source.get("secretKeyRef", {}).get("key") for name, source in sources.items()}
+        return ({name: self.secret[key].decode() for name, key in keys.items() if key in self.secret}
+                | {name: pod for name, source in sources.items() if source.get("fieldRef") == {"fieldPath": "metadata.name"}})
 
     def _lay_out(self, pod, spec):
         root = os.path.join(self.dir, pod)
@@ -188,7 +191,7 @@ class Release:
         root, service = os.path.join(self.dir, pod), f"{self.FULL}-scheduler.post.svc"
         if pod in self.hosts:  # from the environment of the pod
             env = {e["name"]: e.get("value") for e in self.specs[f"{self.FULL}-scheduler"]["containers"][0]["env"]}
-            text = text.replace("${env:POSTRIDER_ADDRESS:-}", env["POSTRIDER_ADDRESS"].replace("$(POSTRIDER_KEYS)", pod))
+            text = text.replace("${env:POSTRIDER_ADDRESS:-}", re.sub(r"\$\(\w+\)", pod, env["POSTRIDER_ADDRESS"]))
         text = text.replace(f"- tcp://{service}:7101", "\n  ".join(f"- tcp://{host}:7101" for host in self.hosts.values()))
         text = text.replace("stateful_set: https://kubernetes.default.svc", f"service_account: {self.set.account}\n  stateful_set: https://{self.set.host}")
         assert "kubernetes.default" not in text
@@ -198,8 +201,8 @@ class Release:
                                (":7101", f":{self.bus}"), *((f":{a}", f":{b}") for a, b in self.ports.items())))
         text = re.sub(rf"({self.FULL}-scheduler-\d)\.{self.FULL}-scheduler\.post\.svc", lambda m: self.hosts[m[1]], text)
         text = text.replace(service, self.hosts[self.SCHEDULERS[0]])
-        if pod in self.hosts:  # by the name of the machine, and by the environment
-            text = text.replace("  replace_after:", f"  node: {pod}\n  replace_after:", 1).replace("${env:POSTRIDER_KEYS:-own}", pod)
+        if pod in self.hosts:  # by the name of the machine
+            text = text.replace("  replace_after:", f"  node: {pod}\n  replace_after:", 1)
         return text
 
     def _write_config(self, pod, volume, data):
@@ -223,11 +226,34 @@ class Release:
             root = self._lay_out(name, spec)
             self._write_config(name, "config", self.maps[self.FULL])
             command = spec["containers"][0]["command"]
-            argv = [program(command[0])] + [self._localise(name, a) for a in command[1:]]
-            env = [f"{k}={v}" for k, v in self._from_secret(spec["containers"][0]).items()]
+            argv = [os.path.join(self.image, command[0])] + [self._localise(name, a) for a in command[1:]]
+            env = [f"{k}={v}" for k, v in self._value_from(name, spec["containers"][0]).items()]
             self.pods[name] = Process(name, ["env", *env, *argv, *root_option()], self.dir)
             self.pods[name].start()
             assert os.path.isdir(root)
+
+    def replace(self, name):
+        """As a rolling update does. Only a scheduler's data outlasts its pod."""
+        assert self.pods[name].stop() == 0, self.pods[name].log.tail()
+        for volume in ("keys", "config", "run", *([] if name in self.hosts else ["data"])):
+            shutil.rmtree(os.path.join(self.dir, name, volume))
+        self.start(name)
+        self.wait_ready(name)
+
+    def send(self, n=1):
+        """Sends mail and waits until the sink has it."""
+        def delivered():
+            counts = [self.admin(p).metrics() for p in self.pods if "scheduler" in p and self.pods[p].running()]
+            return sum(m.sum("postrider_queue_dequeued_total", reason="delivered") for m in counts)
+        before = delivered()
+        with Smtp(("127.0.0.1", self.ports[2525])) as c:
+            for _ in range(n):
+                c.message("s@src.example", "test@helm-test.invalid", mail())
+        wait_until(lambda: delivered() == before + n, 60, self.logs)
+
+    def is_whole(self, names):
+        c = self.admin(names[0]).get("/api/v1/cluster")
+        return sorted(m["name"] for m in c["members"]) == names and c["shards"] and all(s["current"] == s["wanted"] and not s["moving"] for s in c["shards"])
 
     def start_sink(self):
         self.catcher = Process("sink", [program("postrider"), "sink", "run", "--listen", f"127.0.0.1:{self.sink}", "--http",
@@ -249,7 +275,7 @@ class Release:
 
     def postrider(self, *words, pod=SCHEDULERS[0]):
         """kubectl exec POD -- postrider ..."""
-        env = self._from_secret(self.specs[f"{self.FULL}-scheduler"]["containers"][0])
+        env = self._value_from(pod, self.specs[f"{self.FULL}-scheduler"]["containers"][0])
         return subprocess.run([program("postrider"), *words, "-c", f"{self.dir}/{pod}/config/postrider.yaml"], capture_output=True, text=True,
                               timeout=100, env={**sanitizer_env(self.dir, "postrider"), **env})
 

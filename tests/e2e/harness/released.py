@@ -50,6 +50,14 @@ def extract(archive, directory):
         f.extractall(directory)
 
 
+def unpack_sources(version, directory, path):
+    """That part of the release's tree, from the history."""
+    commit = json.loads((FOLDER / version / "release.json").read_text())["commit"]
+    archive = subprocess.check_output(["git", "-C", ROOT, "archive", commit, path])
+    os.makedirs(directory, exist_ok=True)
+    subprocess.run(["tar", "-xC", directory], input=archive, check=True)
+
+
 def set_clock(answers, days):
     """So many days after the last message has arrived."""
     clock.set(max(m["arrival_ms"] for m in answers["queue list"]) / 1000 + days * clock.DAY)
@@ -76,7 +84,7 @@ def unpack(box, release, days):
         route["via"] = f"[{box.sink.host}]:{box.sink.port}"
     box.http = Admin(f"127.0.0.1:{http}")
     webhooks = {"customers": {"webhooks": {"allowed_networks": ["127.0.0.1/32"]}}}
-    box.overrides = merge({"written_for": None, **config}, webhooks)
+    box.overrides = merge(config, webhooks)
     set_clock(box.answers, days)
 
 

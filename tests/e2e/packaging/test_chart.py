@@ -14,6 +14,7 @@ from unittest.mock import ANY
 import pytest
 import yaml
 
+from harness import init_settings
 from harness.admin import Admin, ApiError
 from harness.box import ROOT, VERSION, program
 from harness.chart import CHART, HELM, HELMS, Release, helm, pods, render
@@ -31,7 +32,7 @@ EVERYTHING = {
     "ingress": {"exposure": "proxy", "proxyNetworks": ["192.0.2.0/24"], "usersSecret": "users", "ownDomains": ["example.com"],
                 "tls": {"certManager": {"enabled": True, "issuerRef": {"name": "letsencrypt"}}}, "autoscaling": {"enabled": True}},
     "deliverer": {"autoscaling": {"enabled": True}, "podLabels": {"egress": "a"}, "podSpec": {"priorityClassName": "mail"}},
-    "scheduler": {"replicas": 6, "spreadNodes": False, "storage": {"className": "fast"}, "autoscaling": {"enabled": True}}, "keys": {"joinSecrets": True},
+    "scheduler": {"replicas": 6, "spreadNodes": False, "storage": {"className": "fast"}, "autoscaling": {"enabled": True}},
     "networkPolicy": {"admin": [{"podSelector": {}}]}, "publish": {"kind": "HTTPRoute", "hosts": {"admin": "a.example"}, "parentRefs": [{"name": "g"}]},
     "config": {"queue": {"lifetime": "3d"}, "routes": [{"domain": "example.com", "via": "[192.0.2.9]:25"}]},
     "test": {"enabled": True}, "backup": {"enabled": True}, "extraObjects": [{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "{{ .Release.Name }}-x"}}],
@@ -77,24 +78,12 @@ def judge(docs):
 
 
 def configuration(docs):
-    """postrider.yaml, with the keys.yaml that it includes."""
-    data = next(d["data"] for d in docs if d["kind"] == "ConfigMap" and "postrider.yaml" in d.get("data", {}))
-    return with_keys(data)
+    return next(d["data"]["postrider.yaml"] for d in docs if d["kind"] == "ConfigMap" and "postrider.yaml" in d.get("data", {}))
 
 
-def with_keys(data):
-    config = yaml.safe_load(data["postrider.yaml"])
-    if "keys.yaml" in data:
-        assert config["include"].pop().endswith("}keys.yaml")
-        config["cluster"].update(yaml.safe_load(data["keys.yaml"])["cluster"])
-    return yaml.safe_dump(config)
-
-
-def check_configuration(text, tmp_path):
-    """The real command must find no error in the configuration."""
+def save_configuration(text, tmp_path):
+    """With secrets in place of the files that only pods have."""
     config = yaml.safe_load(text)
-    for i, n in enumerate(config["cluster"].get("nodes", [])):
-        n["key"] = "LhhZ/E*k8@y>4JM9m$ZLx&l+ef#mkPWv){a+wq3" + str(i)
     for s in config["cluster"]["join_secrets"]:
         s["secret"] = s["role"] * 8
     config["admin"]["tokens"][0]["token"] = "x" * 43
@@ -103,8 +92,13 @@ def check_configuration(text, tmp_path):
     config["data_dir"] = str(tmp_path / "data")  # not that of a Postrider on this machine
     path = tmp_path / "postrider.yaml"
     path.write_text(yaml.safe_dump(config))
-    r = subprocess.run([program("postrider"), "config", "check", str(path)], capture_output=True, text=True, timeout=60)
-    assert r.returncode == 0, r.stdout + r.stderr
+    return path
+
+
+def check_configuration(text, tmp_path):
+    """The real command must find no error in the configuration, and no retired setting."""
+    r = subprocess.run([program("postrider"), "config", "check", save_configuration(text, tmp_path)], capture_output=True, text=True, timeout=60)
+    assert r.returncode == 0 and "retired" not in r.stdout + r.stderr, r.stdout + r.stderr
 
 
 def read(*path):
@@ -118,6 +112,36 @@ def test_base(name, tmp_path):
     assert yaml.safe_load(read(KUSTOMIZE, name, "kustomization.yaml"))["resources"] == ["postrider.yaml"]
     judge(docs)
     check_configuration(configuration(docs), tmp_path)
+
+
+def leaves(settings, at=()):
+    """Path -> value of each setting. A list is one value."""
+    if not isinstance(settings, dict):
+        return {at: settings}
+    return {path: value for key, inner in settings.items() for path, value in leaves(inner, (*at, key)).items()}
+
+
+# Defaults that the reference gives in terms of another setting.
+FOLLOW = {"bus.address": "runtime_dir", "bus.bulk_address": "runtime_dir", "sendmail.spool": "data_dir"}
+
+
+@pytest.mark.parametrize("origin", ["chart", "init"])
+def test_files_differ_only_in_what_they_name(origin, tmp_path):
+    """The shortest file, and the chart's defaults (Kustomize's base is rendered with them) or the file of init."""
+    def effective(path):
+        return leaves(json.loads(subprocess.check_output([program("postrider"), "config", "show", path, "-o", "json"], timeout=60)))
+
+    if origin == "chart":
+        path = save_configuration(configuration(filter(None, yaml.safe_load_all(read(KUSTOMIZE, "base", "postrider.yaml")))), tmp_path)
+    else:
+        path = tmp_path / "postrider.yaml"
+        path.write_text(yaml.safe_dump(init_settings.install_all(program("postrider"), str(tmp_path / "init"))))
+    written = yaml.safe_load(path.read_text())
+    (tmp_path / "shortest.yaml").write_text(f"hostname: {written['hostname']}\n")
+    shortest, other, named = effective(tmp_path / "shortest.yaml"), effective(path), {".".join(p) for p in leaves(written)}
+    differing = {".".join(p) for p in shortest.keys() | other.keys() if shortest.get(p) != other.get(p)}
+    assert differing and not {p for p in differing - named if FOLLOW.get(p) not in named}
+    assert all(shortest[feature, "enabled"] is True for feature in ("suppression", "events", "statistics"))
 
 
 def test_one_version():
@@ -167,7 +191,7 @@ def test_examples(path, tmp_path):
 @needs_helm
 def test_examples_in_pairs(tmp_path):
     """The chart itself refuses a file that no pod has. The ways of egress are alternatives."""
-    with_settings = [path for path in EXAMPLES if set(yaml.safe_load(read(path)).get("config", {})) > {"written_for"}]
+    with_settings = [path for path in EXAMPLES if "config" in yaml.safe_load(read(path))]
     assert len(with_settings) == len(EXAMPLES) - 4  # the others size the release, or have only values of the chart
     for first, second in itertools.combinations(with_settings, 2):
         if "/egress-" not in first or "/egress-" not in second:
@@ -191,7 +215,7 @@ def test_a_config_map_for_each_file(tmp_path):
         for source in others:
             (item,) = source["items"]
             (tmp_path / volume["name"] / item["path"]).write_text(maps[source["name"]][item["key"]])
-        check_configuration(with_keys(maps[main["name"]]), tmp_path / volume["name"])
+        check_configuration(maps[main["name"]]["postrider.yaml"], tmp_path / volume["name"])
     before = templates(values)
     assert templates({**values, "configFiles": {**files, "sources": "sources: []"}}) == before
     after = templates({**values, "configFiles": {**files, "sources": "queue: {cache: 64MiB}"}})
@@ -247,23 +271,6 @@ def test_lint_and_schema(helm_program):
     assert r.returncode == 0, r.stderr
 
 
-def test_keys_need_no_postrider(tmp_path):
-    """People make them where they have kubectl: all that takes is OpenSSL. The second time gives the same Secret."""
-    tools = tmp_path / "bin"
-    tools.mkdir()
-    for name in ("bash", "openssl", "od", "tail", "tr", "sed", "grep", "mkdir"):
-        (tools / name).symlink_to(shutil.which(name))
-    keys = tmp_path / "keys"
-    first, second = (subprocess.run([f"{ROOT}/deploy/helm/make-keys.sh", "--keep", str(keys), "mail"], capture_output=True, text=True, timeout=60,
-                                    env={"PATH": str(tools)}) for _ in range(2))
-    assert first.returncode == 0 and first.stdout == second.stdout, first.stderr
-    for folder in ("own", *Release.SCHEDULERS[:5]):
-        r = subprocess.run([program("postrider"), "keys", "check", "--dir", str(keys / folder)], capture_output=True, text=True, timeout=60)
-        assert r.returncode == 0 and "no problems found" in r.stderr + r.stdout, r.stderr
-    bad = subprocess.run([f"{ROOT}/deploy/helm/make-keys.sh", "-n", "mail"], capture_output=True, text=True, timeout=60)
-    assert bad.returncode == 2 and "no name of a Helm release" in bad.stderr
-
-
 def test_schema_knows_all_settings():
     made = json.loads(subprocess.run([program("postrider"), "config", "schema"], capture_output=True, text=True, check=True, timeout=60).stdout)
     values = json.loads(read(CHART, "values.schema.json"))
@@ -307,7 +314,7 @@ def test_rights_and_secrets():
     for name in ("ingress", "deliverer"):
         keys = next(v for v in templates({})[name]["spec"]["volumes"] if v["name"] == "keys")
         items = {item["key"] for source in keys["projected"]["sources"] for item in source["secret"]["items"]}
-        assert {key for key in items if not key.endswith(".public")} == {"no.token", "no.secret", f"{name}.secret", f"{name}.key"}
+        assert items == {"no.token", "no.secret", f"{name}.secret"}
 
 
 @needs_helm
@@ -328,7 +335,7 @@ def test_admin_tls_and_master_keys(tmp_path):
 def test_nothing_but_an_operator_takes_schedulers_away():
     spec = {d["kind"]: d.get("spec") for d in render(EVERYTHING) if d["metadata"]["name"] == "mail-postrider-scheduler"}
     assert spec["HorizontalPodAutoscaler"]["behavior"]["scaleDown"] == {"selectPolicy": "Disabled"}
-    assert spec["StatefulSet"]["replicas"] == 6
+    assert spec["HorizontalPodAutoscaler"]["minReplicas"] == 6 and "replicas" not in spec["StatefulSet"]
     assert (spec["PodDisruptionBudget"]["maxUnavailable"], spec["PodDisruptionBudget"]["unhealthyPodEvictionPolicy"]) == (1, "IfHealthyBudget")
 
 
@@ -379,7 +386,7 @@ def test_exposure():
 def test_ingress_services(tmp_path):
     """Any field of a Service can be set, even if the chart does not know it. HTTP messages and unsubscribe links have Services of their own,
     which the policy admits."""
-    docs = render({"ingress": {"service": {"spec": {"ipFamilyPolicy": "PreferDualStack"}}},
+    docs = render({"ingress": {"service": {"spec": {"ipFamilyPolicy": "PreferDualStack"}}}, "secretMounts": {"tokens": "tokens"},
                    "config": {"ingress": {"http": {"address": "[::]:8025", "tokens": "/etc/postrider/tokens/tokens"}},
                               "feedback": {"keys": [{"secret": "what nobody can guess"}], "unsubscribe": {"url": "https://u.example", "address": "[::]:8026"}}}})
     judge(docs)
@@ -399,7 +406,7 @@ def test_both_families():
     """Probes reach the pods also in a cluster that has only IPv6."""
     config = yaml.safe_load(configuration(render(EVERYTHING)))
     addresses = [config["admin"][r] for r in ("scheduler", "ingress", "deliverer")] + [x["address"] for x in config["ingress"]["listeners"]]
-    assert len(addresses) == 6 and all(a.removeprefix("${env:POSTRIDER_ADMIN:-").startswith("[::]:") for a in addresses)
+    assert len(addresses) == 7 and all(a.removeprefix("${env:POSTRIDER_ADMIN:-").startswith("[::]:") for a in addresses)
 
 
 @needs_helm
@@ -427,21 +434,9 @@ def test_pod_spec_on_top():
     assert [c["name"] for c in spec["containers"]] == ["ingress", "beside"]
 
 
-def send(release, n=1):
-    """Sends a mail and waits until the sink has it."""
-    def delivered():
-        counts = [release.admin(p).metrics() for p in release.pods if "scheduler" in p and release.pods[p].running()]
-        return sum(m.sum("postrider_queue_dequeued_total", reason="delivered") for m in counts)
-    before = delivered()
-    with Smtp(("127.0.0.1", release.ports[2525])) as c:
-        for _ in range(n):
-            c.message("s@src.example", "test@helm-test.invalid", mail())
-    wait_until(lambda: delivered() == before + n, 60, release.logs)
-
-
 @pytest.fixture
-def release(tmp_path, request):
-    r = Release(tmp_path, VALUES, listed=getattr(request, "param", "listed") == "listed")
+def release(tmp_path):
+    r = Release(tmp_path, VALUES)
     yield r
     r.kill()
 
@@ -449,14 +444,9 @@ def release(tmp_path, request):
 VALUES = {"scheduler": {"replicas": 1, "shards": 2}, "hostname": "mx.test.example", "test": {"enabled": True}}
 
 
-def is_whole(release, names):
-    c = release.admin(names[0]).get("/api/v1/cluster")
-    return sorted(m["name"] for m in c["members"]) == names and c["shards"] and all(s["current"] == s["wanted"] and not s["moving"] for s in c["shards"])
-
-
 @needs_helm
 def test_configuration_and_keys_work(release):
-    """One pod of each role as processes here: the chart's configuration, and the Secret of make-keys.sh laid out as the pod specs
+    """One pod of each role as processes here: the chart's configuration, and the Secret laid out as the pod specs
     say. A message is accepted and delivered over the bus that the keys secure."""
     first = release.SCHEDULERS[0]
     release.start_sink()
@@ -469,7 +459,7 @@ def test_configuration_and_keys_work(release):
         Admin(release.admin(first).address).get("/api/v1/status")
     status = release.postrider("cluster", "status")
     assert status.returncode == 0, status.stdout + status.stderr
-    send(release)
+    release.send()
     assert "good     listener" in release.postrider("doctor", "--dns", "127.0.0.1:1").stdout
     rehearsal = ("doctor", "--dns", "127.0.0.1:1", "--to", "ann@dest.example")
     assert f"exec deploy/{release.FULL}-deliverer -- postrider doctor" in release.postrider(*rehearsal).stderr
@@ -482,20 +472,19 @@ def test_configuration_and_keys_work(release):
     code, said = release.check_upgrade({**VALUES, "config": {"routes": [{"domain": "example.com", "via": "mx", "pool": "newz"}]}})
     assert code == 1 and "newz" in said, said
 
-    # `kubectl scale`: the Secret has a key for the second scheduler, but none for the sixth.
+    # `kubectl scale`: schedulers that are not among the founders join.
     release.apply(VALUES)
     release.set.replicas, names = 6, [release.SCHEDULERS[n] for n in (0, 1, 5)]
     release.start(*names[1:])
-    wait_until(lambda: is_whole(release, names), 90, release.logs)
+    wait_until(lambda: release.is_whole(names), 90, release.logs)
     for shard in "01":
         assert release.postrider("shard", "move", shard, names[2]).returncode == 0, release.logs()
-    send(release)
+    release.send()
     release.stop()
 
 
 @needs_helm
 @pytest.mark.deadline(400)
-@pytest.mark.parametrize("release", ["joining"], indirect=True)
 def test_three_five_three(release):
     """Schedulers come and go with the size of the StatefulSet alone."""
     old, new = release.SCHEDULERS[:3], release.SCHEDULERS[3:5]
@@ -504,11 +493,11 @@ def test_three_five_three(release):
     release.start_sink()
     release.start(*old, "ingress", "deliverer")
     release.wait_ready()
-    send(release)
+    release.send()
 
     release.set.replicas = 5
     release.start(*new)
-    wait_until(lambda: any("shard_added" in p.log.text() for p in release.pods.values()) and is_whole(release, old + new), 120, release.logs)
+    wait_until(lambda: any("shard_added" in p.log.text() for p in release.pods.values()) and release.is_whole(old + new), 120, release.logs)
     release.wait_ready()
     assert release.check_upgrade(three) == (0, ANY)
     wait_until(lambda: release.run_once("backup")[0] == 0, 60, "a backup", poll=1)
@@ -531,17 +520,16 @@ def test_three_five_three(release):
         wait_until(lambda: not pod.running(), 180, pod.log.tail)
         assert pod.stop() == 0, pod.log.tail()
     assert release.pods[old[2]].running() and "fewer schedulers than queue.copies" in release.pods[old[2]].log.text()
-    wait_until(lambda: is_whole(release, old), 60, release.logs)
+    wait_until(lambda: release.is_whole(old), 60, release.logs)
     release.set.replicas = 3
     wait_until(lambda: not release.pods[old[2]].running(), 60, release.logs)
     release.start(old[2])
     release.wait_ready()
-    send(release, 5)
+    release.send(5)
     release.stop()
 
 
 @needs_helm
-@pytest.mark.parametrize("release", ["listed", "joining"], indirect=True)
 def test_back_from_a_backup(release):
     """All volumes except the backups' are lost: the next scheduler starts from the newest backup, but never overwrites an existing
     queue."""

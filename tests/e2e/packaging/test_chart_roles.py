@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 import yaml
-from harness.box import ROOT, VERSION, program
+from harness.box import ROOT, program
 from harness.chart import HELMS, Release, notes, pods, render
 from harness.manual import block
 from harness.ports import free_port
@@ -15,7 +15,7 @@ from harness.smtp import Smtp, mail
 from harness.wait import wait_until
 
 pytestmark = pytest.mark.skipif(not HELMS, reason="no helm: tests/chart/tools.sh build/tools")
-NEW, OLD, PODS = {"written_for": VERSION}, {"written_for": "0.5.0"}, "10.244.0.0/16"
+PODS = "10.244.0.0/16"
 ROLES = INGRESS, DELIVERER, SCHEDULER = "ingress", "deliverer", "scheduler"
 AT = "/etc/postrider/mixed/"
 SETTINGS = {
@@ -48,7 +48,7 @@ FURTHER_SETTINGS = {
     "events": {"consumers": [{"name": "hook", "webhook": {"secret": f"file:{AT}webhook"}}]},
 }
 EVERY_SECRET = {
-    "config": {**NEW, **SETTINGS},
+    "config": SETTINGS,
     "configFiles": {"further": FURTHER_SETTINGS},
     "secretMounts": {"mixed": "mixed", "apps": "apps", "unnamed": "unnamed"},
     "ingress": {"tls": {"secretName": "smtp-tls"}, "usersSecret": "users"},
@@ -82,9 +82,6 @@ READERS = {
     ("unnamed", "anything"): set(ROLES),
     (KEYS, "ingress.secret"): {INGRESS, SCHEDULER},
     (KEYS, "deliverer.secret"): {DELIVERER, SCHEDULER},
-    (KEYS, "ingress.key"): {INGRESS},
-    (KEYS, "deliverer.key"): {DELIVERER},
-    (KEYS, "mail-postrider-scheduler-0.key"): {SCHEDULER},
 }
 
 
@@ -111,17 +108,15 @@ def readers(values):
 
 def test_each_role_has_only_its_secrets():
     assert readers(EVERY_SECRET) == READERS
-    assert readers({**EVERY_SECRET, "config": {**OLD, **SETTINGS}, "separateSecrets": True}) == READERS
 
 
-@pytest.mark.parametrize("change", [{"config": {**OLD, **SETTINGS}}, {"separateSecrets": False}], ids=["old", "off"])
-def test_earlier_values_keep_their_mounts(change):
-    found = readers({**EVERY_SECRET, **change})
+def test_without_separate_secrets_each_role_has_all():
+    found = readers({**EVERY_SECRET, "separateSecrets": False})
     assert all(roles == set(ROLES) for (secret, _), roles in found.items() if secret in EVERY_SECRET["secretMounts"])
 
 
 def test_only_schedulers_reach_the_queue_the_admin_api_and_kubernetes():
-    docs = render({"config": NEW, "backup": {"to": "/backups", "sharedClaim": "backups"}})
+    docs = render({"backup": {"to": "/backups", "sharedClaim": "backups"}})
     for role, spec in daemons(docs).items():
         volumes = {v["name"]: v for v in spec["volumes"]}
         assert "emptyDir" in volumes["run"] and ("emptyDir" in volumes.get("data", {})) == (role != SCHEDULER)
@@ -155,7 +150,7 @@ def trusted(docs):
 
 def test_only_the_private_port_trusts():
     values = yaml.safe_load(block("kubernetes.md", "trustedNetworks:"))
-    docs = render({**values, "config": NEW})
+    docs = render(values)
     assert trusted(docs) == {2525: [], 2625: [PODS]}
     service = find(docs, "Service", "-private")["spec"]
     assert "type" not in service and service["ports"] == [{"name": "smtp", "port": 25, "targetPort": 2625}]
@@ -164,29 +159,27 @@ def test_only_the_private_port_trusts():
 
     own = [{"name": "mx", "address": "[::]:2525"}, {"name": "apps", "address": "[::]:2625", "kind": "private"}]
     for listeners in (own[:1], own):
-        docs = render({"config": {**NEW, "ingress": {"listeners": listeners, "trusted_networks": [PODS]}}})
+        docs = render({"config": {"ingress": {"listeners": listeners, "trusted_networks": [PODS]}}})
         assert trusted(docs) == {2525: [], 2625: [PODS]} and not find(docs, "Service", "-listeners")
         assert len(settings(docs)["ingress"]["listeners"]) == 2
 
 
 @pytest.mark.parametrize(
-    "config, ingress, network, warned",
+    "ingress, network, warned",
     [
-        (OLD, {"exposure": "cluster"}, PODS, f"open relay: {PODS} contains pods"),
-        (OLD, {"exposure": "cluster"}, "10.9.0.0/16", "open relay if 10.9.0.0/16"),
-        (NEW, {"exposure": "cluster", "privatePort": False}, PODS, "open relay: "),
-        (OLD, {}, PODS, f"warning: {PODS} contains pods"),
-        (OLD, {"exposure": "cluster", "privatePort": True}, PODS, None),
-        (NEW, {"exposure": "cluster"}, PODS, None),
+        ({"exposure": "cluster", "privatePort": False}, PODS, f"open relay: {PODS} contains pods"),
+        ({"exposure": "cluster", "privatePort": False}, "10.9.0.0/16", "open relay if 10.9.0.0/16"),
+        ({"privatePort": False}, PODS, f"warning: {PODS} contains pods"),
+        ({"exposure": "cluster"}, PODS, None),
     ],
 )
-def test_trust_on_the_published_port_stays_and_is_warned_of(config, ingress, network, warned, tmp_path):
-    values = {"config": config, "ingress": {**ingress, "trustedNetworks": [network]}}
+def test_trust_on_the_published_port_is_warned_of(ingress, network, warned, tmp_path):
+    values = {"ingress": {**ingress, "trustedNetworks": [network]}}
     docs = render(values)
     assert trusted(docs) == ({2525: [network]} if warned else {2525: [], 2625: [network]})
     assert ("OPEN RELAY" in notes(values, tmp_path)) == bool(warned) != bool(find(docs, "Service", "-private"))
     path = tmp_path / "postrider.yaml"
-    path.write_text(yaml.safe_dump({**config, "hostname": "mx.example.com", "ingress": settings(docs)["ingress"]}))
+    path.write_text(yaml.safe_dump({"hostname": "mx.example.com", "ingress": settings(docs)["ingress"]}))
     env = {e["name"]: e.get("value") for e in daemons(docs)[SCHEDULER]["initContainers"][0]["env"]}
     env = {"POSTRIDER_POD_IP": "10.244.1.7", "POSTRIDER_EXPOSURE": env.get("POSTRIDER_EXPOSURE", "")}
     argv = [program("postrider"), "config", "check", path]

@@ -1,20 +1,25 @@
-"""Values written for an earlier chart keep working, with Helm and with tools that only render the chart."""
+"""`helm upgrade` and `helm rollback`, also with tools that only render the chart."""
 
+import contextlib
 import json
+import subprocess
 import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
+import yaml
 
-from harness.box import VERSION
-from harness.chart import HELMS, notes, render
+from harness.box import BIN
+from harness.chart import CHART, HELMS, Release, render
+from harness.previous import OLD, old_version
+from harness.released import unpack_sources
+from harness.wait import wait_until
 
 pytestmark = pytest.mark.skipif(not HELMS, reason="no helm: tests/chart/tools.sh build/tools")
-SECRETS, SETS = "/api/v1/namespaces/post/secrets", "/apis/apps/v1/namespaces/post/statefulsets"
-OLD_IMAGE = {"image": {"tag": "0.3.0"}}
+SETS = "/apis/apps/v1/namespaces/post/statefulsets"
 AUTOSCALED = {"autoscaling": {"enabled": True}}
-JOINED = {"metadata": {"annotations": {"meta.helm.sh/release-name": "mail"}}, "data": {"admin.token": "eA=="}}
-LISTED = {"data": {"allowed": "eA=="}}
+JOIN_SECRETS = {"data": {"admin.token": "eA=="}}
+BUS_KEYS = {"data": {"allowed": "eA=="}}
 
 
 class Api(BaseHTTPRequestHandler):
@@ -44,8 +49,8 @@ def in_cluster(tmp_path):
         server.pages = {
             "/api/v1": {"resources": [{"name": "secrets", "kind": "Secret", "namespaced": True}]},
             "/apis/apps/v1": {"resources": [{"name": "statefulsets", "kind": "StatefulSet", "namespaced": True}]},
-            SECRETS: {"apiVersion": "v1", "kind": "SecretList", "items": []},
-            f"{SECRETS}/mail-postrider-keys": secret and {"apiVersion": "v1", "kind": "Secret", **secret},
+            "/api/v1/namespaces/post/secrets/mail-postrider-keys": secret
+            and {"apiVersion": "v1", "kind": "Secret", **secret},
             f"{SETS}/mail-postrider-scheduler": stateful_set
             and {"apiVersion": "apps/v1", "kind": "StatefulSet", **stateful_set},
         }
@@ -65,83 +70,86 @@ def schedulers(docs):
     return find(docs, "StatefulSet", "-scheduler")["spec"]
 
 
-def test_an_image_of_0_3_0_gets_settings_and_a_secret_without_a_job(in_cluster):
-    def look(docs):
-        (config,) = find(docs, "ConfigMap", "")["data"].values()
-        assert ":+" not in config and not find(docs, "Job", "-keys")
-        return "joined" if "founders:" in config else "listed", (find(docs, "Secret", "-keys") or {}).get("data")
-
-    assert look(render(OLD_IMAGE)) == look(in_cluster(OLD_IMAGE, LISTED)) == ("listed", None)
-    assert look(in_cluster(OLD_IMAGE, JOINED)) == ("joined", JOINED["data"])
-    layout, made = look(in_cluster(OLD_IMAGE))
-    assert layout == "joined" and len(set(made.values())) == 5
-    # Random values would replace those of a Secret that Helm cannot see.
-    assert look(render({**OLD_IMAGE, "keys": {"joinSecrets": True}})) == ("joined", None)
-
-
-def anti_affinity(docs):
-    rules = schedulers(docs)["template"]["spec"].get("affinity", {}).get("podAntiAffinity", {})
-    return " ".join(rule.partition("During")[0] for rule in rules)
-
-
-def test_no_upgrade_makes_schedulers_wait_for_more_nodes(in_cluster):
-    five = {"scheduler": {"replicas": 5}}
-    for scheduler in ({}, five["scheduler"], AUTOSCALED):
-        assert anti_affinity(render({"scheduler": scheduler})) == "preferred"
-    assert anti_affinity(render({**five, "config": {"written_for": "0.5.0"}})) == "preferred"
-    assert not anti_affinity(in_cluster({}, LISTED))
-    assert not anti_affinity(render({"keys": {"joinSecrets": False}}))
-    for value in ("onePerNode", "spreadNodes"):
-        assert not anti_affinity(in_cluster({"scheduler": {value: False}}, JOINED))
-
-
-def test_schedulers_keep_their_own_nodes(in_cluster):
-    five = {"scheduler": {"replicas": 5}}
-    assert anti_affinity(in_cluster(five, JOINED)) == "required"
-    for values in (
-        {**five, "config": {"written_for": "0.4.0"}},
-        {**five, "keys": {"joinSecrets": True}},
-        {"scheduler": {"replicas": 5, "onePerNode": True}},
-    ):
-        assert anti_affinity(render(values)) == "required", values
-
-
-def test_a_new_release_has_own_nodes_and_leaves_replicas_to_the_autoscaler(in_cluster):
-    values, current = {"scheduler": AUTOSCALED}, {"written_for": VERSION}
-    for docs in (
-        in_cluster(values),
-        in_cluster({**values, "keys": {"existingSecret": "comes-later"}}),
-        render({**values, "config": current}),
-        render({**values, "configFiles": {"main": current}}),
-    ):
-        assert anti_affinity(docs) == "required" and "replicas" not in schedulers(docs)
-
-
-def test_the_notes_advise_the_current_defaults(tmp_path):
-    for release in ("0.4.0", "0.5.0", VERSION):
-        said = notes({"config": {"written_for": release}}, tmp_path)
-        assert (f"written_for: {VERSION}" in said) == (release != VERSION)
-        assert ("statistics are off" in said) == (release == "0.4.0")
+@pytest.mark.parametrize("keys", [{}, {"existingSecret": "mail-postrider-keys"}], ids=["the chart's", "own"])
+def test_a_secret_with_bus_keys_stops_the_upgrade_and_names_the_step(in_cluster, keys):
+    step = "First upgrade with the chart and image of 0.6.0 and keys.joinSecrets: true"
+    with pytest.raises(AssertionError, match=step):
+        in_cluster({"keys": keys}, BUS_KEYS)
+    with pytest.raises(AssertionError, match=step):
+        render({"keys": {**keys, "joinSecrets": False}})
+    docs = in_cluster({"keys": {**keys, "joinSecrets": True}}, BUS_KEYS)
+    assert docs == in_cluster({"keys": keys}, JOIN_SECRETS) and not find(docs, "Secret", "-keys")
 
 
 @pytest.mark.parametrize(
-    "omit, written_for, rendered",
+    "scheduler, has_own_node",
     [
-        (None, "0.3.0", 3),
-        (None, None, 3),
-        (None, "0.4.0", None),
-        (None, "0.5.0", 3),
-        (None, VERSION, None),
-        (False, "0.4.0", 3),
-        (True, None, None),
+        ({}, True),
+        ({"replicas": 5}, True),
+        (AUTOSCALED, True),
+        ({"onePerNode": False}, False),
+        ({"spreadNodes": False}, False),
+        ({"spreadNodes": False, "onePerNode": True}, True),
     ],
 )
-def test_no_upgrade_takes_autoscaled_schedulers_away(in_cluster, omit, written_for, rendered):
+def test_schedulers_have_their_own_nodes(scheduler, has_own_node):
+    pod = schedulers(render({"scheduler": scheduler}))["template"]["spec"]
+    rules = pod.get("affinity", {}).get("podAntiAffinity", {})
+    assert list(rules) == (["requiredDuringSchedulingIgnoredDuringExecution"] if has_own_node else [])
+
+
+@pytest.mark.parametrize("omit, rendered", [(None, None), (True, None), (False, 3)])
+def test_no_upgrade_takes_autoscaled_schedulers_away(in_cluster, omit, rendered):
     values = {"scheduler": {"autoscaling": {"enabled": True, "omitReplicas": omit}}}
-    if written_for:
-        values["config"] = {"written_for": written_for}
     grown = {"spec": {"replicas": 7}}
     omitted = {**grown, "metadata": {"annotations": {"postrider/replicas": "autoscaler"}}}
-    assert schedulers(render(values)).get("replicas") == rendered
-    assert schedulers(in_cluster(values, JOINED, grown))["replicas"] == 7
-    assert schedulers(in_cluster(values, JOINED, omitted)).get("replicas") == (7 if omit is False else None)
+    assert schedulers(render(values)).get("replicas") == schedulers(in_cluster(values)).get("replicas") == rendered
+    assert schedulers(in_cluster(values, JOIN_SECRETS, grown))["replicas"] == 7
+    assert schedulers(in_cluster(values, JOIN_SECRETS, omitted)).get("replicas") == (7 if omit is False else None)
+
+
+@pytest.mark.skipif(not OLD, reason="POSTRIDER_OLD_BIN names no earlier version")
+@pytest.mark.deadline(600)
+@pytest.mark.parametrize("secret", ["join secrets", "bus keys", "bus keys, without the step"])
+def test_pods_roll_forward_and_back(tmp_path, secret):
+    """Old pods read the new ConfigMap before they are replaced, and new ones the old. A tool that only renders the
+    chart cannot see a Secret with bus keys, so the upgrade must also work without the changelog's step."""
+    unpack_sources(old_version(), tmp_path, "deploy/helm")
+    old = f"{tmp_path}/deploy/helm/postrider"
+    values = {"scheduler": {"replicas": 3, "shards": 2}, "test": {"enabled": True}}
+    values["config"] = {"written_for": old_version()}
+    made = None
+    if secret != "join secrets":
+        made = yaml.safe_load(subprocess.check_output([f"{tmp_path}/deploy/helm/make-keys.sh", "mail"], timeout=60))
+    with contextlib.ExitStack() as stack:
+        r = Release(tmp_path, values, old, OLD, made)
+        stack.callback(r.kill)
+        members = r.SCHEDULERS[:3]
+        r.start_sink()
+        r.start(*members, "ingress", "deliverer")
+        r.wait_ready()
+        r.send()
+
+        def reloads():
+            return [len(pod.log.events("config_reloaded")) for pod in r.pods.values()]
+
+        def roll(chart, image, new_values):
+            before, r.chart, r.image = reloads(), chart, image
+            r.apply(new_values)
+            wait_until(lambda: all(now > then for now, then in zip(reloads(), before)), 60, r.logs)
+            r.send()
+            for name in (members[2], "ingress", "deliverer", members[1], members[0]):
+                r.replace(name)
+                wait_until(lambda: r.is_whole(members), 60, r.logs)
+            r.wait_ready()
+            r.send()
+
+        if secret == "bus keys":
+            values["keys"] = {"joinSecrets": True}
+            roll(old, OLD, values)
+        keys = r.secret
+        roll(CHART, BIN, {**values, "config": {**values["config"], "queue": {"lifetime": "3d"}}})
+        assert r.make_secret()[0] == 0 and r.secret == keys
+        if secret != "bus keys, without the step":
+            roll(old, OLD, values)
+        r.stop()

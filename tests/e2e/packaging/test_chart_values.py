@@ -8,7 +8,7 @@ import subprocess
 import pytest
 import yaml
 
-from harness.box import ROOT, VERSION
+from harness.box import ROOT
 from harness.chart import CHART, HELMS, Release, helm, pods, render
 
 pytestmark = pytest.mark.skipif(not HELMS, reason="no helm: tests/chart/tools.sh build/tools")
@@ -39,17 +39,13 @@ def test_a_copy_renders_the_same_without_secrets(tmp_path):
             assert copy.read_bytes() == f.read(), "run docs/tools/generate.sh"
 
 
-@pytest.mark.parametrize("version", ["0.2.0", "0.3.0", "0.4.0", "0.5.0"])
-def test_released_values_alone_are_enough(version, tmp_path):
+def test_released_values_alone_are_enough(tmp_path):
     """`helm upgrade --reuse-values` takes no defaults of the new chart."""
     shutil.copytree(CHART, tmp_path / "chart")
-    shutil.copy(f"{ROOT}/tests/chart/values-{version}.yaml", tmp_path / "chart" / "values.yaml")
-    values = {"backup": {"enabled": True}}
-    r = helm("template", "mail", str(tmp_path / "chart"), "--namespace", "post", values=values)
-    assert r.returncode == 0, r.stderr
-    docs = [d for d in yaml.safe_load_all(r.stdout) if d]
-    assert [d["metadata"] for d in docs] == [d["metadata"] for d in render(values)]
-    assert all(spec["securityContext"]["runAsUser"] == 65532 for _, _, spec, _ in pods(docs))
+    shutil.copy(f"{ROOT}/tests/chart/values-0.6.0.yaml", tmp_path / "chart" / "values.yaml")
+    values = {"backup": {"enabled": True}, "scheduler": {"autoscaling": {"enabled": True}}}
+    values |= {"config": {"written_for": "0.6.0", "customers": {"purge_deleted": "never"}}}
+    assert render(values, chart=tmp_path / "chart") == render(values)
 
 
 def test_labels_annotations_environment_and_user():
@@ -152,7 +148,7 @@ def test_the_secret_is_completed_and_never_changed(release):
     first = release.secret
     assert len(set(first.values())) == 6 and all(len(value) >= 32 for value in first.values())
     (stored,) = release.secrets.values()
-    del stored["data"]["recovery.key"]  # as 0.3.0 made it
+    del stored["data"]["recovery.key"]
     stored["metadata"]["ownerReferences"] = [{"kind": "SealedSecret"}]
     assert release.make_secret()[0] == 0 and "recovery.key" not in release.secret
     del stored["metadata"]["ownerReferences"]
@@ -192,11 +188,8 @@ def test_a_version_with_a_revision(tmp_path):
     assert set(re.findall(r"helm.sh/chart: (.*)", r.stdout)) == {"postrider-1.0.0_".ljust(63, "a")}
 
 
-@pytest.mark.parametrize("written_for", ["0.5.0", VERSION])
-def test_a_file_that_no_pod_has(written_for):
+def test_a_file_that_no_pod_has():
     config = {"ingress": {"http": {"tokens": "/etc/postrider/apps/tokens"}}}
-    render({"config": config})
-    config["written_for"] = written_for
     r = helm("template", CHART, values={"config": config, "secretMounts": {"app": "tokens"}})
     assert r.returncode != 0 and "No pod has /etc/postrider/apps/tokens" in r.stderr
     render({"config": config, "secretMounts": {"apps": "tokens"}})

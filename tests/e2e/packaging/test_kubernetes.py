@@ -2,8 +2,8 @@
 the steps of one story. Each queues mail that nobody takes yet; the last one wants all of it, once.
 
 The image is built by the page's line, on a Debian from debootstrap under the name of debian:13-slim. That compiles Postrider. The result is kept in
-build/kubernetes/image.tar; POSTRIDER_IMAGE names such a file to use instead, or a folder of programs to make one of. Earlier
-releases are built from the history.
+build/kubernetes/image.tar; POSTRIDER_IMAGE names such a file to use instead, or a folder of programs to make one of. The previous
+release is built from the history.
 
 `-k runbook` runs only the accidents, and `-k released` only the upgrades."""
 import base64
@@ -23,12 +23,14 @@ from harness.box import ROOT, VERSION, program
 from harness.chart import HELMS
 from harness.kubernetes import ADDRESS, KEPT, REGISTRY, ZONE, Node, debian, lacks
 from harness.manual import block, blocks_of, lines, shows, steps, text_of
+from harness.released import RELEASES, unpack_sources
 from harness.sink import Sink
 from harness.smtp import Smtp, mail
 from harness.wait import wait_until
 
 pytestmark = [pytest.mark.soak, pytest.mark.deadline(3600), pytest.mark.skipif(bool(lacks()), reason=str(lacks()))]
 PAGE = "kubernetes.md"
+PREVIOUS = RELEASES[-1].name
 IMAGE = f"{REGISTRY}/postrider:{VERSION}"
 KUBECTL = "kubectl -n mail"
 POSTRIDER = "kubectl postrider -n mail"
@@ -455,9 +457,8 @@ def test_all_mail_of_the_runbooks_arrives_once(reader):
     reader.take_all_mail()
 
 
-def unpack_release(reader, version):
-    with open(f"{ROOT}/tests/released/{version}/release.json", encoding="utf-8") as f:
-        reader.run(f"mkdir -p {version} && git -C {ROOT} archive {json.load(f)['commit']} deploy | tar -x -C {version}")
+def unpack_release(reader):
+    unpack_sources(PREVIOUS, f"{reader.node.home}/{PREVIOUS}", "deploy")
 
 
 @pytest.mark.parametrize("helm", HELMS, ids=[os.path.basename(h) for h in HELMS])
@@ -468,8 +469,9 @@ def test_released_keeps_its_size_and_secret_with_each_helm(reader, helm):
 
     def look():
         return reader.run(kubectl + " get secret/postrider-keys statefulset/postrider-scheduler -o jsonpath='{..data} {..spec.replicas}'").stdout
-    unpack_release(reader, "0.3.0")
-    reader.run(f"{helm} install postrider 0.3.0/deploy/helm/postrider --create-namespace --set scheduler.autoscaling.enabled=true")
+    unpack_release(reader)
+    reader.run(f"{helm} install postrider {PREVIOUS}/deploy/helm/postrider --create-namespace --no-hooks --set scheduler.autoscaling.enabled=true")
+    reader.run(f"{kubectl} create secret generic postrider-keys --from-literal admin.token=in-place-of-the-job")
     reader.run(f"{kubectl} scale statefulset postrider-scheduler --replicas 5")
     before = look()
     reader.run(f"{helm} upgrade postrider deploy/helm/postrider --reuse-values --no-hooks")
@@ -478,9 +480,10 @@ def test_released_keeps_its_size_and_secret_with_each_helm(reader, helm):
     reader.run(f"kubectl delete namespace {namespace} --wait=false")
 
 
-def install_release(reader, version, own_secret):
-    """With its chart and its programs."""
-    unpack_release(reader, version)
+def install_release(reader, bus_keys):
+    """With its chart and its programs. Returns the line that upgrades with them."""
+    version = PREVIOUS
+    unpack_release(reader)
     if not os.path.exists(f"{reader.node.home}/{version}/bin"):
         subprocess.run([f"{ROOT}/tests/released/build.sh", version, f"{KEPT}/{version}"], check=True)
         # The image has a fifth program, which the chart does not run.
@@ -489,30 +492,33 @@ def install_release(reader, version, own_secret):
         reader.run(f"podman push {REGISTRY}/postrider:{version}")
     namespace, install, rollout, _ = printed("create namespace")
     reader.first_values()
-    del reader.values["config"]["written_for"]
-    reader.set("backup.enabled", version == "0.3.0")
-    reader.run(namespace + (f" && {version}/deploy/helm/make-keys.sh postrider | {KUBECTL} create -f -" if own_secret else ""))
-    # The chart of 0.2.0 names the image of 0.1.0.
-    reader.run(install.replace("deploy/", f"{version}/deploy/") + f" --set image.tag={version} && {rollout}")
+    reader.set("config.written_for", version)
+    reader.set("backup.enabled", not bus_keys)
+    reader.run(namespace + (f" && {version}/deploy/helm/make-keys.sh postrider | {KUBECTL} create -f -" if bus_keys else ""))
+    install = install.replace("deploy/", f"{version}/deploy/") + f" --set image.tag={version} && {rollout}"
+    reader.run(install)
     reader.offer_dovecot()
     reader.send()
+    return install.replace(" install ", " upgrade ")
 
 
-def upgrade_release(reader, adds_keys=True):
+def upgrade_release(reader):
     before = reader.get("secret postrider-keys")["data"]
     with reader.sending():
         reader.upgrade()
         reader.run(printed("create namespace")[2])
-    after = reader.get("secret postrider-keys")["data"]
-    assert before.items() <= after.items() and "recovery.key" in after
-    assert before != after or not adds_keys
+    assert reader.get("secret postrider-keys")["data"] == before
     reader.is_whole(3)
 
 
-@pytest.mark.parametrize("version", ["0.2.0", "0.3.0", "0.4.0", "0.5.0"])
-def test_released_with_listed_keys_upgrades_and_grows(reader, version):
-    install_release(reader, version, own_secret=True)
-    upgrade_release(reader, adds_keys=version in ("0.2.0", "0.3.0"))
+def test_released_with_bus_keys_takes_the_step_upgrades_and_grows(reader):
+    upgrade_in_place = install_release(reader, bus_keys=True)
+    refused = reader.run("helm -n mail upgrade postrider deploy/helm/postrider -f my-values.yaml", check=False)
+    assert refused.returncode != 0 and "keys.joinSecrets: true" in refused.stdout + refused.stderr
+    reader.set("keys.joinSecrets", True)
+    with reader.sending():
+        reader.run(upgrade_in_place)
+    upgrade_release(reader)
     with reader.sending():
         for line in printed("scale statefulset"):
             reader.run(line)
@@ -521,9 +527,9 @@ def test_released_with_listed_keys_upgrades_and_grows(reader, version):
     reader.take_all_mail()
 
 
-def test_released_0_3_0_goes_back_upgrades_and_restores_from_its_cron_job(reader):
-    install_release(reader, "0.3.0", own_secret=False)
-    reader.set("config.rollback_to", "0.3.0")
+def test_released_goes_back_upgrades_and_restores_from_its_cron_job(reader):
+    install_release(reader, bus_keys=False)
+    reader.set("config.rollback_to", PREVIOUS)
     upgrade_release(reader)
     with reader.sending():
         reader.run("helm -n mail rollback postrider 1 && " + printed("create namespace")[2])

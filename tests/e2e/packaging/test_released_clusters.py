@@ -33,7 +33,7 @@ def cluster(request):
         c.dns.mx("closed.example", (10, "mx.dest.example"))
         for domain in c.record["answers"].get("domain list", []):
             publish(c.dns, domain["records"])
-        c.start([*c.nodes, "ingress"], {"written_for": None, **c.record["settings"]})
+        c.start([*c.nodes, "ingress"], c.record["settings"])
         c.wait_spread()
         yield c
 

@@ -1,4 +1,5 @@
-{{/* The section `cluster`. Nothing in it has to change with the number of schedulers, or `kubectl scale` would not work. */}}
+{{/* The section `cluster`. Nothing in it has to change with the number of schedulers, or `kubectl scale` would not work:
+     `founders` counts only at the first start. */}}
 {{- define "postrider.cluster" -}}
 {{- $set := printf "%s-scheduler" (include "postrider.fullname" .) }}
 {{- $service := printf "%s.%s.svc" $set .Release.Namespace }}
@@ -7,6 +8,15 @@ zone: ${env:POSTRIDER_ZONE:-}
 seeds: ["tcp://{{ $service }}:7101"]
 replace_after: 1m
 stateful_set: https://kubernetes.default.svc/apis/apps/v1/namespaces/{{ .Release.Namespace }}/statefulsets/{{ $set }}/scale
+join_secrets:
+  {{- /* Whoever has the admin token can let a scheduler join anyway. */}}
+  - {name: scheduler, role: scheduler, secret: "file:/etc/postrider/keys/admin.token"}
+  - {name: ingress, role: ingress, secret: "file:/etc/postrider/keys/ingress.secret"}
+  - {name: deliverer, role: deliverer, secret: "file:/etc/postrider/keys/deliverer.secret"}
+founders:
+  {{- range $i := until (int .Values.scheduler.replicas) }}
+  - {{ $set }}-{{ $i }}
+  {{- end }}
 {{- end }}
 
 {{/* postrider.yaml, the same for all pods. A scheduler's node has the name of its pod. [::] includes IPv4. */}}
@@ -25,7 +35,7 @@ stateful_set: https://kubernetes.default.svc/apis/apps/v1/namespaces/{{ .Release
 {{- $config := dict "hostname" $hostname "data_dir" "/var/lib/postrider" "runtime_dir" "/run/postrider" "reload_on_change" true
       "log" (dict "format" "json")
       "admin" (dict "scheduler" "${env:POSTRIDER_ADMIN:-[::]:7104}" "ingress" "[::]:7105" "deliverer" "[::]:7106")
-      "cluster" (merge (include "postrider.cluster" . | fromYaml) (include "postrider.ownKeySettings" . | fromYaml))
+      "cluster" (include "postrider.cluster" . | fromYaml)
       "queue" (dict "shards" (int .Values.scheduler.shards))
       "delivery" (dict "connections" (int .Values.deliverer.connections)) }}
 {{- if include "postrider.tls" . }}
@@ -78,9 +88,6 @@ stateful_set: https://kubernetes.default.svc/apis/apps/v1/namespaces/{{ .Release
 {{- range $name, $_ := .Values.configFiles }}
 {{- $_ := set $config "include" (append ($config.include | default list) (printf "conf.d/%s.yaml" $name)) }}
 {{- end }}
-{{- if not (include "postrider.keyLayout" .) }}
-{{- $_ := set $config "include" (append ($config.include | default list) "${env:POSTRIDER_LISTED_KEY:+listed-}keys.yaml") }}
-{{- end }}
 {{- toYaml $config }}
 {{- end }}
 
@@ -88,12 +95,6 @@ stateful_set: https://kubernetes.default.svc/apis/apps/v1/namespaces/{{ .Release
 {{- define "postrider.configData" -}}
 postrider.yaml: |
   {{- include "postrider.config" . | nindent 2 }}
-{{- if not (include "postrider.keyLayout" .) }}
-{{- range $file, $layout := dict "keys.yaml" "joined" "listed-keys.yaml" "listed" }}
-{{ $file }}: |
-  {{- dict "cluster" (include "postrider.keySettings" (list $ $layout) | fromYaml) | toYaml | nindent 2 }}
-{{- end }}
-{{- end }}
 {{- end }}
 
 {{/* The text of one of configFiles. */}}
@@ -152,29 +153,9 @@ configMap: {name: {{ $map }}{{ $optional }}}
 {{- toJson $all }}
 {{- end }}
 
-{{/* The release that the settings are written for. */}}
-{{- define "postrider.writtenFor" -}}
-{{- $release := "0.1.0" }}
-{{- range include "postrider.givenSettings" . | fromJsonArray }}
-{{- $release = regexFind `^\d+\.\d+\.\d+$` (toString .written_for) | default $release }}
-{{- end }}
-{{- $release }}
-{{- end }}
-
-{{/* Not empty if the settings ask for the defaults of 0.5.0 or later. */}}
-{{- define "postrider.safeDefaults" -}}
-{{ if semverCompare ">=0.5.0" (include "postrider.writtenFor" .) }}true{{ end }}
-{{- end }}
-
-{{/* Not empty if a value is true, or is not set and the settings ask for the defaults of 0.6.0 or later: (list $ value). */}}
-{{- define "postrider.chosen" -}}
-{{- $value := index . 1 }}
-{{- if kindIs "bool" $value | ternary $value (semverCompare ">=0.6.0" (include "postrider.writtenFor" (index . 0))) }}true{{ end }}
-{{- end }}
-
 {{/* The port for applications in the cluster, if there is one. */}}
 {{- define "postrider.privatePort" -}}
-{{ if include "postrider.chosen" (list . .Values.ingress.privatePort) }}2625{{ end }}
+{{ if ne (toString .Values.ingress.privatePort) "false" }}2625{{ end }}
 {{- end }}
 
 {{/* Not empty if clients from outside arrive with the address of a node. */}}

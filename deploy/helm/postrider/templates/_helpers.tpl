@@ -151,21 +151,16 @@ env:
   - {name: POSTRIDER_EXPOSURE, value: cluster}
   {{- end }}
   {{- if eq (index . 1) "scheduler" }}
-  - name: POSTRIDER_KEYS
+  - name: POSTRIDER_POD_NAME
     valueFrom: {fieldRef: {fieldPath: metadata.name}}
   - name: POSTRIDER_ADDRESS
-    value: tcp://$(POSTRIDER_KEYS).{{ $service }}:7101
+    value: tcp://$(POSTRIDER_POD_NAME).{{ $service }}:7101
   # Kubernetes copies this label from the node since 1.35. Without it the variable is empty.
   - name: POSTRIDER_ZONE
     valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
   {{- else if not (has (index . 1) (list "ingress" "deliverer")) }}
   # The command asks any scheduler, and the others through that one.
   - {name: POSTRIDER_ADMIN, value: "{{ $service }}:7104"}
-  {{- end }}
-  {{- if not (include "postrider.keyLayout" $root) }}
-  # Only a Secret of make-keys.sh has this public key.
-  - name: POSTRIDER_LISTED_KEY
-    valueFrom: {secretKeyRef: {name: {{ include "postrider.keys" $root }}, key: {{ include "postrider.fullname" $root }}-scheduler-0.public, optional: true}}
   {{- end }}
   {{- $names := list }}
   {{- range $own.env }}{{ $names = append $names .name }}{{ end }}

@@ -37,7 +37,7 @@ scheduler: [admin.tokens, admin.notify_url, admin.tls.key, backup.key_file, back
 {{- $role := index . 1 }}
 {{- $all := "" }}
 {{- $others := "" }}
-{{- if and $root.Values.secretMounts (has $role (list "ingress" "deliverer")) (include "postrider.chosen" (list $root $root.Values.separateSecrets)) }}
+{{- if and $root.Values.secretMounts (has $role (list "ingress" "deliverer")) (ne (toString $root.Values.separateSecrets) "false") }}
 {{- $all = include "postrider.givenSettings" $root }}
 {{- $others = include "postrider.settingsOfOthers" (list (fromJsonArray $all) $role) }}
 {{- end }}

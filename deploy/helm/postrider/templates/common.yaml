@@ -1,5 +1,5 @@
 {{- $full := include "postrider.fullname" . }}
-{{- if include "postrider.safeDefaults" . }}{{ with include "postrider.unmounted" . }}{{ fail . }}{{ end }}{{ end }}
+{{- with include "postrider.unmounted" . }}{{ fail . }}{{ end }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:

@@ -1,6 +1,10 @@
-{{- /* A Job makes the Secret, because random values in a manifest would differ each time. Without Helm its objects are ordinary ones. */}}
-{{- if not (or .Values.keys.existingSecret (eq (include "postrider.keyLayout" .) "listed") (include "postrider.oldImage" .)) }}
 {{- $name := include "postrider.keys" . }}
+{{- $hasBusKeys := dig "data" "allowed" "" (lookup "v1" "Secret" .Release.Namespace $name) }}
+{{- if eq (toString .Values.keys.joinSecrets) "false" | or (and $hasBusKeys (not .Values.keys.joinSecrets)) }}
+{{- fail (printf "The Secret %s has the bus keys of make-keys.sh, which this chart does not use. First upgrade with the chart and image of 0.6.0 and keys.joinSecrets: true, and wait until all pods are replaced. If it is your own Secret, add ingress.secret, deliverer.secret and no.secret before that. Then repeat this upgrade with keys.joinSecrets: true. CHANGELOG.md has the steps." $name) }}
+{{- end }}
+{{- /* A Job makes the Secret, because random values in a manifest would differ each time. Without Helm its objects are ordinary ones. */}}
+{{- if not .Values.keys.existingSecret }}
 {{- $before := include "postrider.hookMetadata" (list . "keys" "pre-install,pre-upgrade" "-3") }}
 apiVersion: v1
 kind: ServiceAccount
@@ -55,26 +59,4 @@ spec:
             sources:
               - serviceAccountToken: {path: token, expirationSeconds: 600}
               - configMap: {name: kube-root-ca.crt, items: [{key: ca.crt, path: ca.crt}]}
-{{- end }}
-{{- /* 0.3.0 had the Secret in its manifest. It stays there, unchanged, or `helm rollback` to that release would fail with Helm 3.
-       For an old image Helm also makes it, if it can see that there is none. */}}
-{{- $noJob := and (include "postrider.oldImage" .) (eq (include "postrider.keyLayout" .) "joined") }}
-{{- if and (or .Release.IsUpgrade $noJob) (not .Values.keys.existingSecret) }}
-{{- $live := lookup "v1" "Secret" .Release.Namespace (include "postrider.keys" .) }}
-{{- $isNew := and $noJob (not $live) (include "postrider.seesCluster" .) }}
-{{- if or $isNew (eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $live) .Release.Name) }}
----
-apiVersion: v1
-kind: Secret
-metadata:
-  name: {{ include "postrider.keys" . }}
-  {{- include "postrider.metadata" (list . "" (dict "annotations" (dict "helm.sh/resource-policy" "keep"))) | nindent 2 }}
-type: Opaque
-data:
-  {{- range $entry := list "admin.token" "no.token" "ingress.secret" "deliverer.secret" "no.secret" }}
-  {{- with empty $isNew | ternary (dig "data" $entry "" $live) (randAlphaNum 43 | b64enc) }}
-  {{ $entry }}: {{ quote . }}
-  {{- end }}
-  {{- end }}
-{{- end }}
 {{- end }}

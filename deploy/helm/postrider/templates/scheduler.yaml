@@ -3,24 +3,14 @@
 {{ include "postrider.podSpec" (list . "scheduler" $v) | trim }}
 # A pod that the StatefulSet no longer wants first gives its replicas to the others. Any other one ends within seconds.
 terminationGracePeriodSeconds: {{ $v.terminationGracePeriodSeconds | default 3600 }}
-{{- $antiAffinity := include "postrider.antiAffinity" . }}
-{{- if $antiAffinity }}
+{{- if kindIs "bool" $v.onePerNode | ternary $v.onePerNode $v.spreadNodes }}
 # Two schedulers on one node could have two of a shard's three replicas.
 affinity:
   podAntiAffinity:
-    {{- if eq $antiAffinity "required" }}
     requiredDuringSchedulingIgnoredDuringExecution:
       - topologyKey: kubernetes.io/hostname
         labelSelector:
           matchLabels: {{- include "postrider.selector" (list . "scheduler") | nindent 12 }}
-    {{- else }}
-    preferredDuringSchedulingIgnoredDuringExecution:
-      - weight: 100
-        podAffinityTerm:
-          topologyKey: kubernetes.io/hostname
-          labelSelector:
-            matchLabels: {{- include "postrider.selector" (list . "scheduler") | nindent 14 }}
-    {{- end }}
 {{- end }}
 topologySpreadConstraints:
   - maxSkew: 1
@@ -110,10 +100,7 @@ metadata:
   {{- if ($v.autoscaling).enabled }}
   {{- $live := .Release.IsUpgrade | ternary (lookup "apps/v1" "StatefulSet" .Release.Namespace $name) dict }}
   {{- $wasOmitted := dig "metadata" "annotations" "postrider/replicas" "" $live }}
-  {{- $omit := $v.autoscaling.omitReplicas }}
-  {{- if not (kindIs "bool" $omit) }}
-  {{- $omit = or $wasOmitted (include "postrider.newSchedulerDefaults" .) }}
-  {{- end }}
+  {{- $omit := ne (toString $v.autoscaling.omitReplicas) "false" }}
   {{- $replicas = max $v.replicas (dig "spec" "replicas" 0 $live) }}
   {{- if and $omit (or $wasOmitted (not $live)) }}{{ $replicas = 0 }}{{ end }}
   {{- end }}

@@ -1,7 +1,6 @@
 {{- if .Values.upgradeCheck }}
 {{- $name := printf "%s-upgrade" (include "postrider.fullname" .) }}
-# Checks before an upgrade that the new configuration is valid. Schedulers of an earlier version do not leave the cluster by themselves,
-# so it must also list all of those. They are asked only if the present ConfigMap lists more, so that an upgrade can repair a broken cluster.
+# Checks before an upgrade that the new configuration is valid.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -40,12 +39,5 @@ spec:
           {{- include "postrider.container" (list . "upgrade") | nindent 10 }}
           terminationMessagePolicy: FallbackToLogsOnError
           {{- include "postrider.smallResources" . | nindent 10 }}
-        {{- if ne (include "postrider.keyLayout" .) "joined" }}
-        - name: members
-          command: [postrider, cluster, check, /etc/postrider/config/postrider.yaml, --timeout, 10s]
-          {{- include "postrider.container" (list . "upgrade") | nindent 10 }}
-          terminationMessagePolicy: FallbackToLogsOnError
-          {{- include "postrider.smallResources" . | nindent 10 }}
-        {{- end }}
       volumes: {{- include "postrider.volumes" (list . "upgrade") | nindent 8 }}
 {{- end }}
