@@ -1,13 +1,16 @@
 #!/bin/bash
-# upgrade.sh VERSION|REVISION: does a cluster of that release (0.3.0, previous) or revision become one of the present build, process by process, while mail flows?
+# upgrade.sh: does a cluster of the previous release become one of the present build, and go back, process by process, while mail flows?
+# Is an older one refused?
 #
-# Builds the revision aside (UPGRADE_DIR keeps it for the next time) and runs tests/e2e/cluster/test_upgrade.py with the programs of both.
+# Builds both releases aside (UPGRADE_DIR keeps them for the next time) and runs the tests that need their programs.
 # The present ones are those of build/asan, or of POSTRIDER_BIN.
 set -eu
-rev=${1:?which revision to upgrade from}
+[ $# -eq 0 ] || { sed -n '2,6s/^# \{0,1\}//p' "$0"; exit 2; }
 root=$(cd "$(dirname "$0")/.." && pwd)
 work=${UPGRADE_DIR:-$(mktemp -d)}
 trap '[ -n "${UPGRADE_DIR:-}" ] || rm -rf "$work"' EXIT
 
-"$root/tests/released/build.sh" "$rev" "$work"
-POSTRIDER_OLD_BIN=$(realpath "$work/bin") /usr/bin/python3 -m pytest "$root/tests/e2e/cluster/test_upgrade.py" -q
+"$root/tests/released/build.sh" previous "$work/previous"
+"$root/tests/released/build.sh" 0.5.0 "$work/too-old"
+POSTRIDER_OLD_BIN=$(realpath "$work/previous/bin") POSTRIDER_TOO_OLD_BIN=$(realpath "$work/too-old/bin") \
+    /usr/bin/python3 -m pytest -q "$root/tests/e2e/cluster/test_upgrade.py" "$root/tests/e2e/packaging/test_chart_upgrades.py"

@@ -1,5 +1,5 @@
 """SECURITY.md's table of what each role can reach, on the installed package in a fresh Debian, with the real units.
-POSTRIDER_PACKAGE and POSTRIDER_OLD_PACKAGE name packages of this release and of 0.5.0 that are there already."""
+POSTRIDER_PACKAGE and POSTRIDER_OLD_PACKAGE name packages of this release and of 0.6.0 that are there already."""
 
 import contextlib
 import glob
@@ -100,31 +100,27 @@ def old_package(request):
     if os.environ.get("POSTRIDER_OLD_PACKAGE"):
         return os.environ["POSTRIDER_OLD_PACKAGE"]
     m = request.getfixturevalue("builder")
-    sources = subprocess.run(["git", "archive", "--prefix=old/", "39dfacfe"], cwd=ROOT, capture_output=True, check=True)
+    sources = subprocess.run(["git", "archive", "--prefix=old/", "73991395"], cwd=ROOT, capture_output=True, check=True)
     subprocess.run(["tar", "-xC", m.root + HOME], input=sources.stdout, check=True)
     m.run(f"sudo chown -R reader: old && cd old && {lines('install.md', '--target package')[1]}")
     (made,) = glob.glob(f"{m.root}{HOME}/old/build/release/*.deb")
     return shutil.copy(made, KEPT)
 
 
-def test_an_upgrade_from_0_5_0(old_package, package):  # noqa: F811
+def test_an_upgrade_from_0_6_0(old_package, package):  # noqa: F811
+    """Of a file without written_for, whose roles ran as one user."""
     with contextlib.closing(Machine("mail")) as m:
         add_sources(m)
         for name, made in (("old", old_package), ("new", package)):
             shutil.copy(made, f"{m.root}/var/tmp/{name}.deb")
         m.install("sudo apt install /var/tmp/old.deb")
         m.run(f"sudo postrider init {NAMES} {RELAY}", stdin="a password\n")
+        m.run(f"sudo sed -i /^written_for:/d {ETC}/postrider.yaml")
         m.run("sudo systemctl enable --now postrider && sudo postrider wait ready")
-        assert send(m, 25, "before@example.net") == "250\n"
+        assert users(m) == ["postrider"] and send(m, 25, "before@example.net") == "250\n"
 
         m.install("sudo apt install /var/tmp/new.deb")
         m.run("sudo postrider wait ready")
-        assert users(m) == ["postrider"] and send(m, 25, "upgraded@example.net") == "250\n"
-        supervisor = int(reach.status(roles_of(m)["ingress"].pid)["PPid"][0])
-        assert all(reach.rights(p) == 1 << 10 for p in (supervisor, *descendants(supervisor)))
-
-        for line in lines("upgrading.md", "separate_users true"):
-            m.run(line)
         wait_until(lambda: send(m, 25, "separated@example.net") == "250\n", 60, poll=0.5)
         assert len(users(m)) == 3
         keys = "DKIM keys and relay passwords"
@@ -135,4 +131,6 @@ def test_an_upgrade_from_0_5_0(old_package, package):  # noqa: F811
         m.run("sudo postrider wait ready")
         queue = m.run("sudo mailq").stdout
         assert users(m) == ["postrider"]
-        assert all(f"{n}@example.net" in queue for n in ("before", "upgraded", "separated"))
+        supervisor = int(reach.status(roles_of(m)["ingress"].pid)["PPid"][0])
+        assert all(reach.rights(p) == 1 << 10 for p in (supervisor, *descendants(supervisor)))
+        assert all(f"{n}@example.net" in queue for n in ("before", "separated"))
