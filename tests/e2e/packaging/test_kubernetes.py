@@ -529,12 +529,11 @@ def test_released_with_bus_keys_takes_the_step_upgrades_and_grows(reader):
 
 def test_released_goes_back_upgrades_and_restores_from_its_cron_job(reader):
     install_release(reader, bus_keys=False)
-    reader.set("config.rollback_to", PREVIOUS)
     upgrade_release(reader)
     with reader.sending():
         reader.run("helm -n mail rollback postrider 1 && " + printed("create namespace")[2])
     reader.is_whole(3)
-    del reader.values["config"]["rollback_to"]
+    del reader.values["config"]["written_for"]
     reader.set("customers", yaml.safe_load(block(PAGE, "customers:"))["customers"])
     reader.upgrade("--wait --timeout 10m")
     reader.is_whole(3)
