@@ -7,12 +7,15 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/sys/broker.h"
 
 /* Every user may create files here and open them by name, but not list them; see deploy/cli/base/maildrop.h. */
 bool ing_local_make_spool(const char *dir)
 {
     enum { SPOOL_MODE = 03733 };
     struct stat st;
+    if (pr_brokered()) /* the broker has made it, and the ingress's user may not even see it */
+        return true;
     if (mkdir(dir, 0700) == 0)
         return chmod(dir, SPOOL_MODE) == 0;
     return errno == EEXIST && stat(dir, &st) == 0 && S_ISDIR(st.st_mode);
