@@ -5,6 +5,7 @@
 #include <semaphore.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -13,6 +14,7 @@
 #include "common/conf/joined.h"
 #include "common/daemon/daemon_internal.h"
 #include "common/daemon/grants.h"
+#include "common/mailauth/dkim/key.h"
 #include "common/net/bus/bus_roles.h"
 #include "common/sys/broker.h"
 #include "common/sys/file.h"
@@ -133,6 +135,27 @@ static int replace(struct task *t, const struct pr_broker_request *r, const char
     return rename(next, path) == 0 && pr_file_sync_dir(directory_of(t, path)) == 0 ? 0 : -1;
 }
 
+static int file_with(struct pr_slice text)
+{
+    int fd = memfd_create("answer", 0);
+    if (fd < 0 || pwrite(fd, text.ptr, text.len, 0) == (ssize_t)text.len)
+        return fd;
+    (void)close(fd);
+    return refuse(EIO);
+}
+
+static int dkim_record(const char *path)
+{
+    struct dkim_key *key = NULL;
+    struct pr_buf record = {0};
+    const char *why;
+    bool known = pr_dkim_key_load(path, &key, &why) == 0 && pr_dkim_key_record(key, &record) == 0;
+    int fd = known ? file_with(pr_buf_slice(&record)) : -1;
+    pr_dkim_key_free(key);
+    pr_buf_fini(&record);
+    return fd >= 0 ? fd : refuse(EINVAL);
+}
+
 static int carry_out(struct task *t, const struct pr_broker_request *r)
 {
     const char *path = r->path;
@@ -150,6 +173,8 @@ static int carry_out(struct task *t, const struct pr_broker_request *r)
         return replace(t, r, grant == PR_GRANT_COPY ? own_copy(t, path) : path);
     if (r->op == PR_BROKER_UNLINK && (grant == PR_GRANT_WRITE || is_socket))
         return unlink(path);
+    if (r->op == PR_BROKER_DKIM_RECORD && pr_grants_has_dkim_record(&t->broker->grants, path))
+        return dkim_record(path);
     return refuse(EACCES);
 }
 
@@ -166,7 +191,8 @@ static void *run_task(void *data)
     struct task *t = data;
     const enum pr_broker_op op = t->request.op;
     int fd = carry_out(t, &t->request);
-    bool returns_fd = op == PR_BROKER_OPEN || op == PR_BROKER_BIND || op == PR_BROKER_BEGIN;
+    bool returns_fd =
+        op == PR_BROKER_OPEN || op == PR_BROKER_BIND || op == PR_BROKER_BEGIN || op == PR_BROKER_DKIM_RECORD;
     answer(t->result_socket, fd < 0 ? errno : 0, returns_fd ? fd : -1);
     (void)close(t->result_socket);
     (void)sem_post(&t->broker->free_tasks);

@@ -10,6 +10,7 @@ void pr_grants_init(struct pr_grants *g, unsigned reader)
     *g = (struct pr_grants){.reader = reader};
     g->role = reader == PR_CONF_BY_INGRESS ? PR_ROLE_INGRESS : PR_ROLE_DELIVERER;
     pr_map_init(&g->by_path, 0);
+    pr_map_init(&g->dkim_records, 0);
     pthread_mutex_init(&g->lock, NULL);
 }
 
@@ -61,6 +62,8 @@ static void grant_ingress(struct pr_grants *g, const struct pr_config *c)
         grant(g, PR_GRANT_SOCKET, c->ingress.forward->address.unix_path);
     if (c->ingress.local != NULL)
         grant(g, PR_GRANT_PUBLIC_SOCKET, c->ingress.local->address.unix_path);
+    for (size_t i = 0; i < c->dkim.n_keys; i++) /* for ingress.sender_faults */
+        grant(g, PR_GRANT_DKIM_RECORD, c->dkim.keys[i].key_file);
 }
 
 static void grant_deliverer(struct pr_grants *g, const struct pr_config *c)
@@ -97,7 +100,8 @@ int pr_grants_load(struct pr_grants *g, const char *config_path, struct pr_confi
     for (struct pr_slice rest = pr_buf_slice(&g->collected); rest.len > 0;) {
         const struct pr_slice entry = pr_slice_cut(rest, '\0', &rest);
         const enum pr_grant what = (enum pr_grant)(entry.ptr[0] - '0');
-        pr_free(pr_map_put_str(&g->by_path, pr_slice_from(entry, 1), pr_memdup(&what, sizeof what)));
+        struct pr_map *into = what == PR_GRANT_DKIM_RECORD ? &g->dkim_records : &g->by_path;
+        pr_free(pr_map_put_str(into, pr_slice_from(entry, 1), pr_memdup(&what, sizeof what)));
     }
     pthread_mutex_unlock(&g->lock);
     pr_buf_clear(&g->collected);
@@ -121,4 +125,12 @@ enum pr_grant pr_grants_find(struct pr_grants *g, const char *path)
     enum pr_grant found = find(g, path);
     pthread_mutex_unlock(&g->lock);
     return found;
+}
+
+bool pr_grants_has_dkim_record(struct pr_grants *g, const char *path)
+{
+    pthread_mutex_lock(&g->lock);
+    bool has = pr_map_get_str(&g->dkim_records, pr_slice_str(path)) != NULL;
+    pthread_mutex_unlock(&g->lock);
+    return has;
 }

@@ -1,10 +1,16 @@
 #include "common/delivery/sender/facts.h"
 
+#include <unistd.h>
+
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
 #include "common/conf/parse/value.h"
 #include "common/mailauth/dkim/key.h"
 #include "common/mail/address.h"
+#include "common/sys/broker.h"
+#include "common/sys/file.h"
+
+enum { RECORD_MAX = 16 * 1024 };
 
 struct gathering {
     const struct pr_config *c;
@@ -119,19 +125,30 @@ bool pr_sender_signs(const struct pr_config *c, const struct pr_conf_dkim_key *k
     return most > 0 && specific(k, domain) == most;
 }
 
+/* An ingress that has a user of its own may not read the key, so its broker does. */
+static bool read_record(const char *key_file, struct pr_buf *out)
+{
+    struct dkim_key *loaded = NULL;
+    const char *why;
+    int fd = pr_broker_ask(PR_BROKER_DKIM_RECORD, key_file, 0);
+    bool known = fd >= 0 ? pr_file_read_fd(fd, RECORD_MAX, out) == 0
+                         : pr_dkim_key_load(key_file, &loaded, &why) == 0 && pr_dkim_key_record(loaded, out) == 0;
+    if (fd >= 0)
+        (void)close(fd);
+    pr_dkim_key_free(loaded);
+    return known;
+}
+
 static struct sender_key read_key(const struct gathering *g, const struct pr_conf_dkim_key *k, const char *domain)
 {
     struct sender_key key = {.selector = k->selector, .file = k->key_file, .domain = pr_sender_signing_domain(k, domain)};
-    struct dkim_key *loaded = NULL;
     struct pr_buf record = {0};
-    const char *why;
     key.rsa = k->algorithm != PR_DKIM_ED25519;
     key.record = g->mail->keys_elsewhere ? "" : NULL;
-    if (pr_dkim_key_load(k->key_file, &loaded, &why) == 0 && pr_dkim_key_record(loaded, &record) == 0) {
-        key.rsa = pr_dkim_key_algorithm(loaded) == DKIM_RSA_SHA256;
+    if (read_record(k->key_file, &record)) {
         key.record = pr_arena_cstr(g->arena, pr_buf_slice(&record));
+        key.rsa = strstr(key.record, "; k=rsa;") != NULL;
     }
-    pr_dkim_key_free(loaded);
     pr_buf_fini(&record);
     return key;
 }
