@@ -164,14 +164,14 @@ e2e_listed() {
     e2e "$1" "$2" "${files[@]/#/tests/e2e/}"
 }
 
-# Without that release in the clone's history, the upgrade tests are skipped.
-previous_release() {
-    stage "build the previous release"
-    shown "build the previous release" tests/released/build.sh previous build/previous
+# release VERSION VARIABLE: without that release in the clone's history, the tests that need it are skipped.
+release() {
+    stage "build release $1"
+    shown "build release $1" tests/released/build.sh "$1" "build/$1"
     case $? in
-    0) export POSTRIDER_OLD_BIN=$PWD/build/previous/bin ;;
+    0) export "$2=$PWD/build/$1/bin" ;;
     3) ;;
-    *) fail "build the previous release" ;;
+    *) fail "build release $1" ;;
     esac
 }
 
@@ -263,7 +263,8 @@ fetch_tools() {
 
 end_to_end() {
     [ -z "$all" ] || build asan "${programs[@]}" || return
-    if [ -n "$all" ] || [ "$part" = $upgrade_part ]; then previous_release; fi
+    if [ -n "$all" ] || [ "$part" = $upgrade_part ]; then release previous POSTRIDER_OLD_BIN; fi
+    [ -z "$all" ] || release 0.5.0 POSTRIDER_TOO_OLD_BIN
     work_ahead >"$results/ahead.log" 2>&1 &
     if [ -n "$soak" ]; then
         e2e asan "" tests/e2e
@@ -272,6 +273,7 @@ end_to_end() {
         e2e_listed release release
     elif [ -n "$part" ]; then
         e2e release "soak or not slow or (in_part and not asan)" tests/e2e
+        [ "$part" != $upgrade_part ] || e2e release "" tests/e2e/packaging/test_chart_upgrades.py
     else
         e2e release "not slow" tests/e2e
     fi
