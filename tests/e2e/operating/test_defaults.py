@@ -133,7 +133,8 @@ def test_suppressions_stop_a_null_sender(b):
 def test_a_credential_counts_for_its_tenant(b):
     def attempt():
         with login(b) as c:
-            return c.cmd("MAIL FROM:<a@shop.example>").code // 100
+            c.expect("MAIL FROM:<a@shop.example>", 250)
+            return c.cmd("RCPT TO:<ann@dest.example>").code // 100
 
     apply(b, {"ingress": {"rates": [{"limit": "messages", "by": "tenant", "match": "shop", "rate": "1/d"}]}})
     assert [attempt(), attempt()] == [2, 4]
