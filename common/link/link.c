@@ -70,8 +70,8 @@ bool pr_link_send_shared(struct pr_link *l, bool bulk, const struct wire_msg *m,
 static void shorten_sources(struct pr_link *l, struct wire_hello *h, pr_mono now)
 {
     uint64_t digest = h->sources_digest;
-    if (h->n_sources <= WIRE_SOURCES_OLD_MAX || !h->bulk) {
-        h->n_sources = PR_MIN(h->n_sources, (size_t)WIRE_SOURCES_OLD_MAX);
+    if (h->n_sources <= WIRE_SOURCES_SHORT_MAX || !h->bulk) {
+        h->n_sources = PR_MIN(h->n_sources, (size_t)WIRE_SOURCES_SHORT_MAX);
         h->sources_digest = l->sources_told = 0;
     } else if (l->bulk_up && l->sources_told == digest && now.ms < l->next_sources.ms) {
         h->n_sources = 0;
@@ -91,7 +91,6 @@ static void send_hello(struct pr_link *l, bool bulk, pr_mono now)
                                    .boot_id = s->boot_id,
                                    .lane = s->lane,
                                    .bulk = bulk,
-                                   .confirms = true,
                                    .http = s->http}};
     if (s->role->hello != NULL)
         s->role->hello(s->data, &m.hello, &arena);

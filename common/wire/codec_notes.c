@@ -62,7 +62,6 @@ static void notes_encode(struct wire_encoder *e, const struct wire_msg *m, Postr
     Postrider__Notes *p = frame->notes;
     p->shard = n->shard;
     p->term = n->term;
-    p->closed = n->closed;
     p->n_items = n->n;
     p->items = put_notes(e->arena, n->items, n->n);
 }
@@ -70,7 +69,7 @@ static void notes_encode(struct wire_encoder *e, const struct wire_msg *m, Postr
 static int notes_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
 {
     const Postrider__Notes *p = frame->notes;
-    struct wire_notes n = {.shard = p->shard, .term = p->term, .closed = p->closed, .n = p->n_items};
+    struct wire_notes n = {.shard = p->shard, .term = p->term, .n = p->n_items};
     WIRE_CHECK(p->shard < WIRE_HOMES_MAX, PR_EPARSE);
     int rc = get_notes(d->arena, p->items, p->n_items, &n.items);
     m->notes = n;

@@ -16,7 +16,7 @@ static void hello_encode(struct wire_encoder *e, const struct wire_msg *m, Postr
     p->lane = h->lane;
     p->max_jobs = h->max_jobs;
     p->fetches = h->fetches;
-    p->confirms = h->confirms;
+    p->confirms = true;
     p->bulk = h->bulk;
     if (h->version != 0)
         frame->version = h->version;
@@ -48,7 +48,6 @@ static int hello_decode(struct wire_decoder *d, const Postrider__Frame *frame, s
         .lane = p->lane,
         .max_jobs = p->max_jobs,
         .fetches = p->fetches,
-        .confirms = p->confirms,
         .bulk = p->bulk,
         .version = frame->version,
         .feature_level = p->feature_level,
@@ -151,9 +150,7 @@ static void hello_ok_encode(struct wire_encoder *e, const struct wire_msg *m, Po
     p->customers = pr_wire_put_customers_state(e->arena, &h->customers);
     p->frames = h->frames;
     p->unknown = h->unknown;
-    p->counts_rates = h->counts_rates;
-    p->holds = h->holds;
-    p->keeps_notes = h->keeps_notes;
+    p->counts_rates = p->holds = p->keeps_notes = true;
     p->question = h->question;
     p->ping = h->ping;
     p->roster = pb_from(h->roster);
@@ -182,9 +179,6 @@ static int hello_ok_decode(struct wire_decoder *d, const Postrider__Frame *frame
         .feature_level = p->feature_level,
         .frames = p->frames,
         .unknown = p->unknown,
-        .counts_rates = p->counts_rates,
-        .holds = p->holds,
-        .keeps_notes = p->keeps_notes,
         .question = p->question,
         .ping = p->ping,
         .roster = pb_slice(p->roster),

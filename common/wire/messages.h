@@ -24,8 +24,7 @@
 #include "common/mail/silence.h"
 #include "common/wire/key_life.h"
 
-/* WIRE_DESCRIBED_MIN: the envelope says what a content above this size contains, because schedulers of earlier versions do not send it along
- * with its jobs. */
+/* WIRE_DESCRIBED_MIN: the envelope says what a content above this size contains, because a job may come without it. */
 enum { WIRE_BATCH_MAX = 1024, WIRE_DESCRIBED_MIN = 64 * 1024, WIRE_CHUNK_MAX = 256 * 1024, WIRE_INLINE_BODY_MAX = WIRE_CHUNK_MAX,
        WIRE_SIGNED_MAX = 16 * 1024, WIRE_HEADER_MAX = 2 * 1024 * 1024 };
 /* Homes are the shards of the first start, over which names are hashed. Return paths have one octet for a shard. */
@@ -52,9 +51,9 @@ enum wire_type {
     WIRE_BODY_CHUNK, /* N -> D (bulk socket) */
     WIRE_GATE_REQ,   /* D -> N: slots that are wanted and in use */
     WIRE_GATE_GRANT, /* N -> D */
-    WIRE_RATE_REQ,   /* I -> N: only to nodes whose HELLO_OK has counts_rates */
+    WIRE_RATE_REQ,   /* I -> N */
     WIRE_RATE_GRANT, /* N -> I */
-    WIRE_NOTES_REQ,  /* I -> N: only to nodes whose HELLO_OK has keeps_notes */
+    WIRE_NOTES_REQ,  /* I -> N */
     WIRE_NOTES,      /* N -> I */
     WIRE_JOIN,       /* N -> N (bulk socket): a node that belongs to no cluster asks to join */
     WIRE_JOIN_OK,    /* N -> N */
@@ -65,7 +64,7 @@ enum wire_type {
 extern const char *const pr_wire_type_names[WIRE_TYPE_NR + 1]; /* ends with NULL, like other lists of label values */
 
 enum { WIRE_SOURCES_MAX = 10000, WIRE_SOURCE_NAME_MAX = 40 };
-enum { WIRE_SOURCES_OLD_MAX = 1000 }; /* a HELLO with more sends them on bulk, and only now and then */
+enum { WIRE_SOURCES_SHORT_MAX = 1000 }; /* a HELLO with more sends them on bulk, and only now and then */
 
 enum wire_role { WIRE_ROLE_INGRESS, WIRE_ROLE_DELIVERER, WIRE_ROLE_NR };
 
@@ -76,7 +75,6 @@ struct wire_hello {
     uint32_t lane;           /* loop thread, 0.. */
     uint32_t max_jobs;       /* D: the most jobs that it accepts at a time */
     bool fetches;            /* D: a job of no chunks may come without its body */
-    bool confirms;           /* it answers the `question` of HELLO_OK */
     bool bulk;               /* this is the bulk socket of the same lane */
     uint32_t version;        /* see version.h; when encoding, 0 means this program's own version, here and in feature_level */
     uint32_t feature_level;
@@ -130,9 +128,6 @@ struct wire_hello_ok {
     uint32_t feature_level;
     uint64_t frames; /* frames sent to this lane on the control socket before this one, since it became known; 0: not
                       * given. If the lane has received another number, frames were lost, and both sides start again */
-    bool counts_rates; /* this node understands RATE_REQ */
-    bool holds;        /* and `hold` of ENQUEUE */
-    bool keeps_notes;  /* and NOTES_REQ */
     uint64_t question; /* when it changes, the lane stops using older `customers`, and answers with a heartbeat */
     struct pr_slice roster; /* common/conf/roster.h, in answer to a heartbeat that names an older one; else empty */
     bool unknown;    /* this node does not know the lane that it answers (any more): the lane must send HELLO */
@@ -281,7 +276,7 @@ struct wire_demand {
     uint64_t term;
     struct wire_demand_item *items;
     size_t n;
-    struct pr_slice *find; /* domains: the lane answers with their mail exchangers; older ones do not */
+    struct pr_slice *find; /* domains: the lane answers with their mail exchangers */
     size_t n_find;
     struct wire_silence *silences;
     size_t n_silences;
@@ -513,7 +508,6 @@ struct wire_notes_req {
 struct wire_notes {
     uint32_t shard;
     uint64_t term;
-    bool closed; /* the cluster does not keep notes yet, because a member has an older version */
     struct wire_note *items;
     size_t n;
 };
@@ -537,7 +531,7 @@ struct wire_customers { /* CUSTOMERS_REQ, CUSTOMERS */
 
 /* One run of a scheduler's process: scheduler/member/witness.h. */
 struct wire_run {
-    uint64_t boot_id;      /* 0: none, or the sender is of an older version */
+    uint64_t boot_id;      /* 0: none */
     uint64_t start, count; /* the counter in its data directory: when the process began, and now */
     bool fenced;
 };

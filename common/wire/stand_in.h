@@ -1,7 +1,7 @@
 /* stand_in.h - a gate that stands in for that of a home without a leader (scheduler/state/leases.h).
  *
  * It is known by its epoch, which no term reaches. Its node announces it to the deliverers again and again, by a
- * GATE_GRANT with t_seq 0, which older ones ignore. ttl_ms 0 there says that it has ended; in an answer, that the lease
+ * GATE_GRANT with t_seq 0. ttl_ms 0 there says that it has ended; in an answer, that the lease
  * is not prolonged. */
 #ifndef PR_WIRE_STAND_IN_H
 #define PR_WIRE_STAND_IN_H

@@ -20,10 +20,7 @@ static struct wire_msg hello_ok(struct bus_server *b, const struct peer *to)
                                       .boot_id = b->o.boot_id,
                                       .frames = l == NULL ? 0 : l->sent,
                                       .unknown = known == NULL,
-                                      .question = l == NULL ? 0 : l->confirm.asked,
-                                      .counts_rates = true,
-                                      .holds = true,
-                                      .keeps_notes = true}};
+                                      .question = l == NULL ? 0 : l->confirm.asked}};
     sched_bus_shards_describe(b, l, &m.hello_ok);
     return m;
 }

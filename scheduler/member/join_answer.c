@@ -167,8 +167,7 @@ static void join_decide(struct join *j, const struct wire_join *a, struct wire_j
     }
 }
 
-/* A node that is too old gets an answer too: one that only rollback_to holds back may learn that the level has risen.
- */
+/* A refused node gets an answer too: if only rollback_to holds it back, it may learn that the level has risen. */
 void sched_join_answer(struct join *j, const struct wire_join *a, struct pr_arena *arena, struct wire_join_ok *ret)
 {
     struct pr_buf record = {0};

@@ -2,8 +2,8 @@
  *
  * COPIED rows (rows.inc) are compared by their bytes. Suspensions and overrides are converted to the shard's time, so
  * "copied/KEY" has a hash of the row in shard 0 as it was copied, and only changes of that row are followed. So a row
- * that shard 0 never had stays: one that 0.2.0 wrote, or one that was written while shard 0 had no
- * leader. "copied" has an index of shard 0's log; a replica that has not applied it would undo newer changes. */
+ * that shard 0 never had stays: one that 0.2.0 wrote, or one that was written while shard 0 had no leader.
+ * "copied" has an index of shard 0's log; a replica that has not applied it would undo newer changes. */
 #include "scheduler/shard/limits/shard_copies.h"
 
 #include "common/base/alloc.h"

@@ -1,8 +1,8 @@
 /* The gate's records of what lanes may hold (core/gate_held.c). They are rows of the shard, so that the next leader's gate has them.
  *
  * A mark says that the rows cover all that was lent. It has the term of the leader that set it. It holds only if no other leader came
- * after that one, because a leader of an older version may have lent without records. A leader that finds it valid sets it again in the
- * entry that announces its own term. */
+ * after that one, because a leader of an older version may have lent without records. A leader that finds it valid
+ * sets it again in the entry that announces its own term. */
 #include "scheduler/shard/limits/shard_held.h"
 
 #include "common/base/alloc.h"

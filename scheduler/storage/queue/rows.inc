@@ -47,7 +47,6 @@ ROW(COPY_INDEX, GATE, "copied",                LE64(number),    ANY,   TIMELESS,
 ROW(COPY_HASH,  GATE, "copied/*",              LE64(number),    ANY,   TIMELESS, YES, NO,  NULL)
 /* a new shard has had all copies */
 ROW(COPY_DONE,  GATE, "copied-all",            LE64(number),    ANY,   TIMELESS, NO,  NO,  NULL)
-/* 0.3.0 takes this prefix as timeless */
 ROW(IN_FORCE,   GATE, "copied-in-force",       PROTO(in_force), ANY,   TIMELESS, NO,  NO,  sched_shard_confirm_write)
 /* confirmations.h */
 ROW(CONFIRMED,  GATE, "suppression/confirmed", LE64(number),    ANY,   TIMELESS, NO,  NO,  sched_shard_confirm_write)

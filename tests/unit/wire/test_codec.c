@@ -179,10 +179,10 @@ static void test_session_and_gate(void **state)
     struct wire w = {0};
     struct pr_slice sources[] = {PR_SLICE_LIT("ip-1"), PR_SLICE_LIT("ip-2")};
     struct wire_msg out, in = {.type = WIRE_HELLO,
-                               .hello = {WIRE_ROLE_DELIVERER, PR_SLICE_LIT("node"), 99, 3, 1000, true, true, true, 0, 0, sources, 2, 0, PR_SLICE_LIT("mx:7106")}};
+                               .hello = {WIRE_ROLE_DELIVERER, PR_SLICE_LIT("node"), 99, 3, 1000, true, true, 0, 0, sources, 2, 0, PR_SLICE_LIT("mx:7106")}};
     assert_int_equal(round_trip(&w, &in, &out), 0);
     assert_int_equal(out.hello.boot_id, 99);
-    assert_true(out.hello.bulk && out.hello.fetches && out.hello.confirms);
+    assert_true(out.hello.bulk && out.hello.fetches);
     assert_slice(out.hello.http, PR_SLICE_LIT("mx:7106"));
     assert_true(out.hello.n_sources == 2 && pr_slice_eq_str(out.hello.sources[1], "ip-2"));
     sources[0].len = 0;
@@ -294,9 +294,9 @@ static void test_notes(void **state)
     assert_true(out.notes_req.learned[0].age_ms == 5 && out.notes_req.learned[0].left_ms == 1ULL << 40);
     keys[1] = PR_SLICE_LIT("");
     assert_int_equal(round_trip(&w, &in, &out), PR_EPARSE);
-    in = (struct wire_msg){.type = WIRE_NOTES, .notes = {4, 5, true, &note, 1}};
+    in = (struct wire_msg){.type = WIRE_NOTES, .notes = {4, 5, &note, 1}};
     assert_int_equal(round_trip(&w, &in, &out), 0);
-    assert_true(out.notes.shard == 4 && out.notes.term == 5 && out.notes.closed && out.notes.n == 1);
+    assert_true(out.notes.shard == 4 && out.notes.term == 5 && out.notes.n == 1);
     char long_[WIRE_NOTE_VALUE_MAX + 1] = {0};
     note.value = pr_slice(long_, sizeof long_);
     assert_int_equal(round_trip(&w, &in, &out), PR_EPARSE);
