@@ -176,15 +176,16 @@ def test_settings_exist():
 
 
 RETIRED = re.findall(r'^    "([\w.]+)",$', read(f"{ROOT}/common/conf/schema/retired.c"), re.M)
+# Without their section, unless they are plain words or a present setting has that key.
+RETIRED_KEYS = {key for key in (name.rpartition(".")[2] for name in RETIRED) if "_" in key} - {"null_sender"}
 
 
 def history_in(text):
     """The earlier releases and retired settings that a text names. A measurement may name its build, with the commit."""
     text = re.sub(r"Postrider [\d.]+ \([0-9a-f]+\)", "", text)
     releases = {name for name in os.listdir(f"{ROOT}/tests/released") if name[0].isdigit()} - {VERSION}
-    keys = {key for key in (name.rpartition(".")[2] for name in RETIRED) if "_" in key}
     found = {name for name in releases if re.search(rf"(?<![\d.]){re.escape(name)}(?!\.?\d)", text)}
-    return sorted(found | {name for name in {*RETIRED, *keys} if re.search(rf"(?<!\w){re.escape(name)}\b", text)})
+    return sorted(found | {name for name in {*RETIRED, *RETIRED_KEYS} if re.search(rf"(?<!\w){re.escape(name)}\b", text)})
 
 
 def test_pages_describe_the_present():
