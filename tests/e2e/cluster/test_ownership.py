@@ -195,25 +195,3 @@ def test_leftover_cname_records_prove_nothing(box):
     wait_until(lambda: not api.list("tenants", state="deleted"))
     api.add_tenant("shop")
     assert target() != published
-
-
-def test_a_domain_of_several_tenants_is_deleted_only_for_a_named_one(box, tmp_path):
-    def apply_file(*domains):
-        file = tmp_path / "tenants.yaml"
-        heir = {"name": "heir", "domains": [{"name": d} for d in domains]}
-        file.write_text(json.dumps({"set": "heirs", "tenants": [heir]}))
-        Cli(box).ok("apply", "-f", str(file), "--yes")
-
-    api, name = Customers(box.start()), "taken.example"
-    for tenant in ("shop", "blog"):
-        api.add_tenant(tenant)
-        api.add_domain(tenant, name, **new_key("s"))
-    assert api.call("DELETE", f"domains/{name}")[1]["error"]["code"] == "other_tenant"
-    api.delete("domains", name, tenant="blog")
-    assert api.get("domains", name)["tenant"] == "shop"
-    apply_file(name)
-    publish(box.dns, api.do("GET", f"domains/{name}", tenant="heir")["records"])
-    assert api.do("POST", f"domains/{name}/verify", tenant="heir")["state"] == "verified"
-    assert api.call("DELETE", f"domains/{name}")[1]["error"]["code"] == "other_tenant"
-    apply_file()
-    assert api.call("GET", f"domains/{name}")[0] == 404

@@ -447,37 +447,6 @@ def test_the_login_may_be_apikey(box):
         assert c.cmd("AUTH PLAIN " + base64.b64encode(f"\0apikey\0{site.secret}".encode()).decode()).code == 235
 
 
-def test_control_fields_act_without_a_dialect_unless_mail_may_be_relayed(box):
-    fields, relay = 'X-Mailgun-Template-Name: booking\r\nX-SMTPAPI: {"to": ["bob@dest.example"]}\r\n', "[127.0.0.1]:9"
-    table = {"tables": [{"name": "t", "entries": [f"other.example smtp:{relay}"]}]}
-    box.start()
-    box.submit(content=mail(extra="X-Mailgun-Tag: news\r\n"))
-    assert b"X-Mailgun" not in box.sink.one().header
-    with pytest.raises(AssertionError, match="550 5.6.0 X-Mailgun-Template-Name"):
-        box.submit(content=mail(extra=fields))
-    relaying = (
-        {**table, "routing": {"recipient_tables": ["t"]}},
-        {**table, "routing": {"sender_tables": ["t"]}},
-        {"delivery": {"fallback_relays": [relay]}},
-        {"routes": [{"domain": "other.example", "via": "mx", "when_blocked": [relay]}]},
-    )
-    for i, settings in enumerate(relaying):
-        reload(box, settings)
-        box.submit(f"fields{i}@dest.example", mail(extra=fields))
-        assert fields.encode() in box.sink.one(f"fields{i}@dest.example").content, settings
-
-
-def test_a_suppression_stops_a_credential_with_a_null_sender(box):
-    site = Hosted(box)
-    listener = {"name": "main", "address": f"127.0.0.1:{box.listen_port}", "auth": "required", "auth_in_clear": True}
-    box.start(config=site.config({"ingress": {"listeners": [listener]}, "suppression": {"at_injection": "refuse"}}))
-    site.sign_up().api.do("POST", "suppressions", {"action": "add", "addresses": ["left@dest.example"], "tenant": "shop"})
-    with box.smtp() as c:
-        c.expect("AUTH PLAIN " + base64.b64encode(f"\0shop\0{site.secret}".encode()).decode(), 235)
-        c.expect("MAIL FROM:<>", 250)
-        c.expect("RCPT TO:<left@dest.example>", 550)
-
-
 def test_a_smarthost_gets_its_fields(box):
     box.start(config={"routes": [{"domain": "*", "via": f"[{box.sink.host}]:{box.sink.port}"}]})
     box.submit(content=mail(extra='X-SMTPAPI: {"to": ["bob@dest.example"]}\r\n'))

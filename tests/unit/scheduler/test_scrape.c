@@ -114,7 +114,7 @@ static void test_names(void **state)
     struct pr_config *c;
     struct pr_conf_errors *errors = NULL;
     (void)state;
-    pr_buf_str(&yaml, "hostname: m.example\nproviders:\n");
+    pr_buf_str(&yaml, "hostname: m.example\nprovider_file: none\nproviders:\n");
     for (int i = 0; i < PR_PROVIDER_LABELS; i++)
         pr_buf_printf(&yaml, "  - {name: p%d, domains: [p%d.example]}\n", i, i);
     pr_buf_str(&yaml, "sources:\n  - {name: s0, ipv4: 127.0.0.1}\n  - {name: s1, ipv4: 127.0.0.2}\npools:\n");
