@@ -79,8 +79,10 @@ def events(fields: dict[str, list[str]]) -> set[str]:
 
 
 def name(line: str) -> str:
-    """What the changelog calls the setting, command, route, metric or event of a line."""
+    """What the changelog calls the setting, command, option, route, field, metric or event of a line."""
     kind, *words = line.split()
-    if kind == "command":
-        return words[-1] if words[-1].startswith("-") else " ".join(words)
-    return words[1 if kind in ("route", "metric") else 0].removeprefix(".")
+    if kind == "setting":
+        return words[0].removeprefix(".")
+    if kind == "command" and not words[-1].startswith("-"):
+        return " ".join(words)
+    return re.split(r"[.?]" if kind == "route" else "/", words[-1])[-1]

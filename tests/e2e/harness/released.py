@@ -148,7 +148,7 @@ def interfaces(box):
     return set().union(
         promises.settings(json.loads(cli.ok("config", "schema", config=False))),
         promises.events(json.loads(events)),
-        *(promises.routes(api.get("/api/v1/openapi.json")) for api in (box.api, box.http)),
+        promises.routes(box.http.get("/api/v1/openapi.json")),
         promises.routes(box.api.get("/api/v2/openapi.json")),
         *(promises.metrics(role, metrics(role)) for role in ROLES),
         *(promises.options(c, cli.ok(*c.split(), "--help", config=False)) for c in set(commands(cli))),
