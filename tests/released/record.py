@@ -40,7 +40,9 @@ def settings(written_for):
 
     return {
         "written_for": written_for,
-        "admin": {"tokens": [{"name": "cluster", "role": "admin", "content": True, "token": "a-test-token-of-no-value"}]},
+        "admin": {
+            "tokens": [{"name": "cluster", "role": "admin", "content": True, "token": "a-test-token-of-no-value"}]
+        },
         "queue": QUEUE,
         "suppression": {"enabled": True},
         "sources": [
@@ -108,7 +110,9 @@ def pack(c, archive):
     names += sorted(n for n in os.listdir(c.dir) if n.startswith("keys-") or n in ("storage", "recovery.key"))
     options = ["--sparse", "--hole-detection=raw", "--sort=name", "--owner=0", "--group=0", "--numeric-owner"]
     options += ["--exclude=db-*/LOG*", "--exclude=maildrop"]
-    subprocess.run(["tar", "-C", c.dir, *options, "-cJf", archive, *names], check=True, env={**os.environ, "XZ_OPT": "-9"})
+    subprocess.run(
+        ["tar", "-C", c.dir, *options, "-cJf", archive, *names], check=True, env={**os.environ, "XZ_OPT": "-9"}
+    )
 
 
 def record_cluster(folder, has_written_for):
