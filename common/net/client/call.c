@@ -95,25 +95,34 @@ static int judge(struct exchange *x, CURLcode code, const char **reterr_text)
         (void)x->lib.curl_easy_getinfo(x->curl, CURLINFO_RESPONSE_CODE, &number);
         x->answer.status = (unsigned)number;
         return PR_OK;
-    case CURLE_OPERATION_TIMEDOUT: return fail(PR_ETIMEOUT, "no answer in time", reterr_text);
+    case CURLE_OPERATION_TIMEDOUT:
+        return fail(PR_ETIMEOUT, "no answer in time", reterr_text);
     case CURLE_COULDNT_RESOLVE_HOST:
-        return fail(PR_EUNAVAIL, x->call->to.path != NULL ? "the path of the socket is too long" : "its name cannot be resolved", reterr_text);
+        return fail(PR_EUNAVAIL,
+                    x->call->to.path != NULL ? "the path of the socket is too long" : "its name cannot be resolved",
+                    reterr_text);
     case CURLE_COULDNT_CONNECT:
         (void)x->lib.curl_easy_getinfo(x->curl, CURLINFO_OS_ERRNO, &number);
-        return fail(number == EACCES || number == EPERM ? PR_EDENIED : PR_EUNAVAIL, strerrordesc_np((int)number), reterr_text);
-    case CURLE_ABORTED_BY_CALLBACK: return fail(PR_EUNAVAIL, "another user listens there", reterr_text);
+        return fail(number == EACCES || number == EPERM ? PR_EDENIED : PR_EUNAVAIL, strerrordesc_np((int)number),
+                    reterr_text);
+    case CURLE_ABORTED_BY_CALLBACK:
+        return fail(PR_EUNAVAIL, "another user listens there", reterr_text);
     case CURLE_SEND_ERROR:
     case CURLE_RECV_ERROR:
     case CURLE_GOT_NOTHING:
-    case CURLE_PARTIAL_FILE: return fail(PR_ECLOSED, "the server closed the connection", reterr_text);
-    case CURLE_WRITE_ERROR: return fail(PR_ETOOBIG, "the answer is too large", reterr_text);
-    case CURLE_SSL_CONNECT_ERROR: return fail(PR_EINVAL, "it has no certificate, or does not speak TLS", reterr_text);
+    case CURLE_PARTIAL_FILE:
+        return fail(PR_ECLOSED, "the server closed the connection", reterr_text);
+    case CURLE_WRITE_ERROR:
+        return fail(PR_ETOOBIG, "the answer is too large", reterr_text);
+    case CURLE_SSL_CONNECT_ERROR:
+        return fail(PR_EINVAL, "it has no certificate, or does not speak TLS", reterr_text);
     case CURLE_SSL_CACERT_BADFILE:
         return fail(PR_EINVAL, "admin.tls.ca_file has no certificate, or cannot be read", reterr_text);
     case CURLE_PEER_FAILED_VERIFICATION:
         (void)x->lib.curl_easy_getinfo(x->curl, CURLINFO_SSL_VERIFYRESULT, &number);
         return fail(PR_EINVAL, X509_verify_cert_error_string(number), reterr_text);
-    default: return fail(PR_EPARSE, x->lib.curl_easy_strerror(code), reterr_text);
+    default:
+        return fail(PR_EPARSE, x->lib.curl_easy_strerror(code), reterr_text);
     }
 }
 
@@ -215,7 +224,8 @@ static int perform(struct exchange *x, const char **reterr_text)
     struct pr_arena arena = {0};
     uint64_t left_ms = pr_mono_since((pr_mono){x->call->deadline_ms}, pr_clock_now().mono);
     /* Its host is only the name for TLS. */
-    const char *url = x->tls.on ? pr_arena_printf(&arena, "https://%s/", in_url(x->tls.server_name, &arena)) : "http://localhost/";
+    const char *url =
+        x->tls.on ? pr_arena_printf(&arena, "https://%s/", in_url(x->tls.server_name, &arena)) : "http://localhost/";
     const struct pr_curl_options options = {.url = url,
                                             .ca_file = x->tls.ca_file,
                                             .timeout_ms = PR_MAX(PR_MIN(left_ms, (uint64_t)INT32_MAX), (uint64_t)1),

@@ -1,5 +1,7 @@
-/* call.h - sends one request to one of our own HTTP servers and waits for the answer, with a deadline. It loads libcurl, and uses
- * no proxy. Owns: nothing; the caller frees the answer's body. Thread: any that may block; the process ignores SIGPIPE. */
+/* call.h - sends one request to one of our own HTTP servers and waits for the answer, with a deadline. It loads
+ * libcurl, and uses no proxy.
+ *
+ * Owns: nothing; the caller frees the answer's body. Thread: any that may block; the process ignores SIGPIPE. */
 #ifndef PR_HTTP_CALL_H
 #define PR_HTTP_CALL_H
 
