@@ -1,8 +1,8 @@
 /* filewatch.c
  *   1. An event in a watched folder starts the timer `settle`, so that files that belong together can be replaced together.
- *   2. When it fires, and at each poll, a probe waits until the folders answer. Then every file that may have changed is
- *      read and its digest compared. Its links are followed again first, because they may lead elsewhere now.
- *   3. Each poll begins all watches anew, which drops those that no link needs any more. */
+ *   2. When it fires, and at each poll, a probe looks at the files' times on another thread. Every file that may have
+ *      changed is then read and its digest compared. Its links are followed again first, because they may lead elsewhere now.
+ *   3. After a poll, that begins all watches anew, which drops those that no link needs any more. */
 #include "common/net/filewatch.h"
 
 #include <dirent.h>
@@ -48,7 +48,9 @@ struct pr_filewatch {
     uv_timer_t settle, poll;
     uv_async_t probed;
     struct pr_file_probe *probe; /* NULL: none runs */
-    bool poll_is_due;
+    uint64_t seen, seen_at_ms;   /* the probes' result, and since when */
+    bool steady;                 /* the files were read when that was old enough to show every further change */
+    bool probe_again, poll_is_due;
     void (*on_change)(void *data);
     void *data;
     struct file *files;
@@ -166,7 +168,8 @@ static void on_probe_done(void *data)
 
 static void start_probe(struct pr_filewatch *w)
 {
-    if (w->probe != NULL)
+    w->probe_again = w->probe != NULL;
+    if (w->probe_again)
         return;
     w->probe = pr_file_probe_new(on_probe_done, w);
     for (size_t i = 0; i < w->n_files; i++)
@@ -319,9 +322,18 @@ static void on_poll(uv_timer_t *t)
 static void on_probed(uv_async_t *a)
 {
     struct pr_filewatch *w = a->data;
-    if (w->probe == NULL || !pr_file_probe_is_done(w->probe))
+    const uint64_t result = w->probe == NULL ? 0 : pr_file_probe_result(w->probe), now_ms = uv_now(w->loop);
+    if (result == 0)
         return;
     end_probe(w);
+    if (w->probe_again)
+        start_probe(w);
+    if (result == w->seen && w->steady)
+        return;
+    if (result != w->seen)
+        w->seen_at_ms = now_ms;
+    w->seen = result;
+    w->steady = now_ms - w->seen_at_ms >= PR_STAMP_YOUNG_MS;
     if (w->poll_is_due)
         forget_folders(w);
     w->poll_is_due = false;
@@ -364,6 +376,7 @@ void pr_filewatch_set(struct pr_filewatch *w, const char *const *paths, size_t n
     struct pr_map before;
     struct file *files = pr_calloc(n + 1, sizeof *files);
     end_probe(w);
+    w->seen = 0;
     pr_map_init(&before, 0);
     for (size_t i = 0; i < w->n_files; i++)
         (void)pr_map_put_str(&before, pr_slice_str(w->files[i].path), &w->files[i]);
