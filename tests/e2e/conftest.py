@@ -17,7 +17,7 @@ sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 # Each worker reads all tests, and rewriting their assertions takes seconds. The result is kept, outside of the sources.
 sys.pycache_prefix, sys.dont_write_bytecode = os.path.abspath(sys.path[0] + "/../../build/pycache"), False
 
-from harness import clock, elections, lists, wait  # noqa: E402
+from harness import clock, elections, lists, package_users, wait  # noqa: E402
 from harness.box import BIN, Box, program  # noqa: E402
 from harness.shared_queue import SharedQueue  # noqa: E402
 
@@ -33,8 +33,14 @@ def programs(request):
 
 
 def pytest_configure(config):
-    if not config.getoption("numprocesses", None):  # each worker has a clock of its own
+    if not config.getoption("numprocesses", None):  # each worker has a clock and users of its own
+        package_users.install()
         clock.install()
+
+
+def pytest_terminal_summary(terminalreporter):
+    if why := package_users.why_not():
+        terminalreporter.write_line(f"The daemons ran as one user, unlike the package's: {why}")
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -145,7 +151,7 @@ class DeadlineExceeded(BaseException):
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_protocol(item, nextitem):
-    """Ends every test, with its fixtures, after a deadline. Chooses the size of the log's files for its daemons."""
+    """Ends every test, with its fixtures, after a deadline. Chooses its daemons' users and the size of their log's files."""
     marker = item.get_closest_marker("deadline")
     seconds = int(marker.args[0] if marker else 120)
 
@@ -155,6 +161,9 @@ def pytest_runtest_protocol(item, nextitem):
     os.environ["POSTRIDER_SMALL_SEGMENTS"] = "0" if lists.names("full_segments", item.nodeid) else "1"
     long = item.get_closest_marker("slow") and not lists.names("costly", item.nodeid)
     elections.prevented_by_default = not (long or item.get_closest_marker("soak"))
+    one_user = item.get_closest_marker("one_user")
+    assert not one_user or one_user.args, f"{item.nodeid}: one_user needs a reason"
+    package_users.wanted = not one_user
     old = signal.signal(signal.SIGALRM, expired)
     signal.alarm(seconds)
     yield

@@ -18,7 +18,7 @@ import yaml
 sys.dont_write_bytecode = True
 os.environ.setdefault("POSTRIDER_BIN", str(pathlib.Path(__file__).resolve().parents[2] / "build/release/bin"))
 
-from harness import clock  # noqa: E402
+from harness import clock, package_users  # noqa: E402
 from harness.box import die_with_parent, merge  # noqa: E402
 from harness.story import oracle, plan, player  # noqa: E402
 from harness.story.troubles import TROUBLES  # noqa: E402
@@ -78,6 +78,7 @@ def play_in_turn(options):
         os.environ.setdefault("POSTRIDER_TMP", "/dev/shm")
     os.environ["POSTRIDER_SMALL_SEGMENTS"] = "1"
     signal.signal(signal.SIGALRM, give_up)
+    package_users.install()
     clock.install()
     return max(play_seed(seed, options) for seed in range(options.seed, options.seed + options.seeds))
 

@@ -18,6 +18,7 @@ from harness.cli import Cli
 from harness.init_settings import NO_RETURN_PATHS
 from harness.load import ACCEPTED, Load
 from harness.oracle import Oracle
+from harness.package_users import give_to_deliverer
 from harness.smtp import mail
 from harness.wait import wait_until
 
@@ -87,21 +88,22 @@ def read(path):
 def site():
     b = Box("agents")
     for name in ("mail", "known", "unmounted", "out", "procmail", "maildrop/new", "maildrop/cur", "maildrop/tmp"):
-        os.makedirs(f"{b.dir}/{name}")
-    os.chmod(f"{b.dir}/mail", 0o770)
-    certificate = tls.make(b.dir, "localhost")
+        os.makedirs(f"{b.open_dir}/{name}")
+    os.chmod(f"{b.open_dir}/mail", 0o770)
+    certificate = tls.make(b.open_dir, "localhost")
     b.hook, b.plain = serve(tls.server_context(*certificate)), serve()
-    program = write(f"{b.dir}/program", PROGRAM, 0o700)
-    procmailrc = write(f"{b.dir}/procmailrc", f":0\n* ^Subject: refuse\n{{ EXITCODE=77 HOST }}\n:0\n{b.dir}/procmail/\n")
-    mailfilter = write(f"{b.dir}/mailfilter", f'to "{b.dir}/maildrop/"\n')
+    program = write(f"{b.open_dir}/program", PROGRAM, 0o700)
+    procmailrc = write(f"{b.open_dir}/procmailrc", f":0\n* ^Subject: refuse\n{{ EXITCODE=77 HOST }}\n:0\n{b.open_dir}/procmail/\n")
+    mailfilter = write(f"{b.open_dir}/mailfilter", f'to "{b.open_dir}/maildrop/"\n')
+    give_to_deliverer(b.open_dir)
     routes = {
-        "box": {"via": f"maildir:{b.dir}/mail/%d/%u/"},
-        "known": {"via": f"maildir:{b.dir}/known/%a", "create": False},
-        "unmounted": {"via": f"maildir:{b.dir}/unmounted/%u", "create": False},
-        "run": {"via": f"program:{program}", "arguments": [f"{b.dir}/out", "%s", "%a", "--to=%u/%e/%d", "%i", "100%%", "", "a b; $(c)"],
+        "box": {"via": f"maildir:{b.open_dir}/mail/%d/%u/"},
+        "known": {"via": f"maildir:{b.open_dir}/known/%a", "create": False},
+        "unmounted": {"via": f"maildir:{b.open_dir}/unmounted/%u", "create": False},
+        "run": {"via": f"program:{program}", "arguments": [f"{b.open_dir}/out", "%s", "%a", "--to=%u/%e/%d", "%i", "100%%", "", "a b; $(c)"],
                 "memory": "1GiB"},
-        "hasty": {"via": f"program:{program}", "arguments": [f"{b.dir}/out"], "timeout": "4s"},
-        "gone": {"via": f"program:{b.dir}/none"},
+        "hasty": {"via": f"program:{program}", "arguments": [f"{b.open_dir}/out"], "timeout": "4s"},
+        "gone": {"via": f"program:{b.open_dir}/none"},
         "procmail": {"via": "program:/usr/bin/procmail", "arguments": ["-m", procmailrc]},
         "maildrop": {"via": "program:/usr/bin/maildrop", "arguments": [mailfilter]},
         "hook": {"via": f"https://localhost:{b.hook.server_port}/in?x=1", "token": "very-secret-token"},
@@ -163,27 +165,28 @@ def inbox(folder, n=1):
 def test_maildir(site):
     content = mail(body=".a dot\r\nFrom here\r\nÜbergröße\r\n")
     site.submit(["Anna+news@Box.example", "bert@box.example"], content)
-    [path] = inbox(f"{site.dir}/mail/box.example/anna")
+    [path] = inbox(f"{site.open_dir}/mail/box.example/anna")
     text = read(path)
     assert text.startswith(b"Return-Path: <sender@src.example>\nX-Original-To: Anna+news@Box.example\n"
                            b"Delivered-To: Anna+news@Box.example\nDKIM-Signature: ")
     assert text.endswith((content if isinstance(content, bytes) else content.encode()).replace(b"\r\n", b"\n"))
     assert path.endswith(f",S={len(text)}") and stat.S_IMODE(os.stat(path).st_mode) == 0o660
-    assert not os.listdir(f"{site.dir}/mail/box.example/anna/tmp")
-    assert b"\nDelivered-To: bert@box.example\n" in read(inbox(f"{site.dir}/mail/box.example/bert")[0])
+    assert not os.listdir(f"{site.open_dir}/mail/box.example/anna/tmp")
+    assert b"\nDelivered-To: bert@box.example\n" in read(inbox(f"{site.open_dir}/mail/box.example/bert")[0])
 
 
 def test_one_return_path_and_the_original_recipient(site):
     site.submit("info@ours.example", mail(extra="return-path:\r\n <wish@src.example>\r\n", body="Return-Path: text\r\n"))
-    text = read(inbox(f"{site.dir}/mail/box.example/carl")[0])
+    text = read(inbox(f"{site.open_dir}/mail/box.example/carl")[0])
     assert b"wish" not in text and b"\nX-Original-To: info@ours.example\n" in text and text.endswith(b"\n\nReturn-Path: text\n")
 
 
 def test_an_old_quota_file_is_counted_anew(site):
-    folder = f"{site.dir}/mail/box.example/emptied"
+    folder = f"{site.open_dir}/mail/box.example/emptied"
     os.makedirs(f"{folder}/.Sent/cur")
     write(f"{folder}/.Sent/cur/1", "x" * 700)
     os.utime(write(f"{folder}/maildirsize", "9000S\n8990 9\n"), (0, 0))
+    give_to_deliverer(os.path.dirname(folder))
     gone(site, site.submit("emptied@box.example"))
     assert read(f"{folder}/maildirsize") == b"9000S\n700 1\n%d 1\n" % len(read(inbox(folder)[0]))
 
@@ -206,7 +209,7 @@ def test_a_large_message_to_many_mailboxes(site):
     body = ("x" * 70 + "\r\n") * 15000
     site.submit([f"u{i}@box.example" for i in range(120)], mail(body=body))
     for i in range(120):
-        assert read(inbox(f"{site.dir}/mail/box.example/u{i}")[0]).endswith(b"\n\n" + body.replace("\r", "").encode())
+        assert read(inbox(f"{site.open_dir}/mail/box.example/u{i}")[0]).endswith(b"\n\n" + body.replace("\r", "").encode())
 
 
 @pytest.mark.parametrize("local", ['".."', '"../../out/x"', "a/b", '".Trash"'])
@@ -215,18 +218,20 @@ def test_an_address_names_no_other_folder(site, local):
 
 
 def test_only_mailboxes_that_exist(site):
-    os.mkdir(f"{site.dir}/known/anna@known.example")
+    os.mkdir(f"{site.open_dir}/known/anna@known.example")
+    give_to_deliverer(f"{site.open_dir}/known")
     site.submit("anna@known.example")
-    inbox(f"{site.dir}/known/anna@known.example")
+    inbox(f"{site.open_dir}/known/anna@known.example")
     assert "Status: 5.1.1" in report(site, "nobody@known.example")
     assert waits(site, site.submit("anna@unmounted.example")).startswith("4.3.5")
 
 
 def test_a_quota_defers(site):
-    folder = f"{site.dir}/mail/box.example/full"
+    folder = f"{site.open_dir}/mail/box.example/full"
     os.makedirs(os.path.dirname(folder), exist_ok=True)
     subprocess.run(["maildirmake.maildrop", folder], check=True)
     subprocess.run(["maildirmake.maildrop", "-q", "3000S", folder], check=True)
+    give_to_deliverer(os.path.dirname(folder))
     site.submit("full@box.example", mail(body="x" * 900 + "\r\n" + "x" * 900 + "\r\n"))
     size = len(read(inbox(folder)[0]))
     wait_until(lambda: read(f"{folder}/maildirsize").endswith(b"%d 1\n" % size))
@@ -240,8 +245,9 @@ def test_a_quota_defers(site):
 
 @needs_disk
 def test_a_full_disk_defers_and_a_cut_loses_nothing(box):
-    disk = power.Disk(box.dir, megabytes=32)
+    disk = power.Disk(box.open_dir, megabytes=32)
     try:
+        give_to_deliverer(disk.path)
         box.start(config={**QUICK, "routes": [{"domain": "dest.example", "via": f"maildir:{disk.path}/%u"}]})
         box.submit()
         inbox(f"{disk.path}/user")
@@ -266,7 +272,7 @@ def test_a_full_disk_defers_and_a_cut_loses_nothing(box):
 
 def test_what_a_program_gets(site):
     id_ = site.submit("Carl+a.b@RUN.example", sender="'`x`'@src.example")
-    out = f"{site.dir}/out/carl"
+    out = f"{site.open_dir}/out/carl"
     assert wait_until(lambda: read(out + ".message")).startswith(b"Return-Path: <'`x`'@src.example>\n"
         b"X-Original-To: Carl+a.b@RUN.example\nDelivered-To: Carl+a.b@RUN.example\n")
     assert read(out + ".arguments").decode().splitlines() == ["'`x`'@src.example", "carl@run.example", "--to=carl/a.b/run.example", id_, "100%",
@@ -276,7 +282,7 @@ def test_what_a_program_gets(site):
                            "LOCAL": "carl", "EXTENSION": "a.b", "DOMAIN": "run.example", "QUEUE_ID": id_, "CLIENT_ADDRESS": "127.0.0.1"}
     assert all(int(fd) <= 2 or int(fd) >= 10 for fd in read(out + ".descriptors").split())  # from 10 on they are the shell's
     gone(site, site.submit("x+limits@run.example"))
-    assert read(f"{site.dir}/out/limits") == b"1048576\n"
+    assert read(f"{site.open_dir}/out/limits") == b"1048576\n"
 
 
 @pytest.mark.parametrize("extension, status", [("code65", "5.6.0"), ("code67", "5.1.1"), ("code77", "5.7.0"), ("status", "5.2.1")])
@@ -301,7 +307,7 @@ def is_running(pid):
 
 def test_a_program_that_hangs_is_killed_with_its_children(site):
     id_ = site.submit("x+hang@hasty.example")
-    child = int(wait_until(lambda: read(f"{site.dir}/out/hang.pid"), 30, "the program has a child"))
+    child = int(wait_until(lambda: read(f"{site.open_dir}/out/hang.pid"), 30, "the program has a child"))
     clock.advance(4)
     assert "did not end in time" in waits(site, id_)
     wait_until(lambda: not is_running(child))
@@ -310,7 +316,7 @@ def test_a_program_that_hangs_is_killed_with_its_children(site):
 def test_output_holds_nothing_up(site):
     gone(site, site.submit("x+flood@run.example", mail(body=("x" * 70 + "\r\n") * 15000)))
     gone(site, site.submit("x+daemon@run.example"))
-    os.kill(int(read(f"{site.dir}/out/daemon.pid")), 9)
+    os.kill(int(read(f"{site.open_dir}/out/daemon.pid")), 9)
 
 
 def test_an_address_is_no_option(site):
@@ -320,7 +326,7 @@ def test_an_address_is_no_option(site):
 def test_procmail_and_maildrop(site):
     site.submit(["a@procmail.example", "a@maildrop.example"], mail(subject="for both"))
     for name in ("procmail", "maildrop"):
-        assert b"\nSubject: for both\n" in read(inbox(f"{site.dir}/{name}")[0])
+        assert b"\nSubject: for both\n" in read(inbox(f"{site.open_dir}/{name}")[0])
     assert "Status: 5.7.0" in report(site, "a@procmail.example", content=mail(subject="refuse"))
 
 
@@ -388,7 +394,7 @@ def test_requiretls_takes_no_url_in_clear(site):
         c.starttls()
         c.ehlo()
         c.message("strict@box.example", ["200-strict@clear.example", "200-strict@hook.example"], mail(), " REQUIRETLS")
-    assert b"Status: 5.7.30" in read(inbox(f"{site.dir}/mail/box.example/strict")[0])
+    assert b"Status: 5.7.30" in read(inbox(f"{site.open_dir}/mail/box.example/strict")[0])
     wait_until(lambda: [r for r in site.hook.got if "strict" in r.headers["Postrider-Recipient"]])
     assert not [r for r in site.plain.got if "strict" in r.headers["Postrider-Recipient"]]
 
@@ -421,19 +427,20 @@ def test_a_report_of_success(site):
 
 
 def test_limits_hold_and_a_reload_reaches_the_agent(box):
-    program = write(f"{box.dir}/program", f'#!/bin/sh\nmkdir {box.dir}/lock || touch {box.dir}/two\necho $1 >>{box.dir}/said\nrmdir {box.dir}/lock\n', 0o700)
+    program = write(f"{box.open_dir}/program", f'#!/bin/sh\nmkdir {box.open_dir}/lock || touch {box.open_dir}/two\necho $1 >>{box.open_dir}/said\nrmdir {box.open_dir}/lock\n', 0o700)
 
     def config(word):
         return {"routes": [{"domain": "*", "via": f"program:{program}", "arguments": [word]}],
                 "limits": [{"destination": f"program:{program}", "connections": 1}]}
+    give_to_deliverer(box.open_dir)
     box.start(config=config("old"))
     Load(box.address, sessions=5).start(limit=40).join()
     box.queue_empty()
     box.write_config(config("new"))
     box.processes["deliverer"].signal(SIGHUP)
     wait_until(lambda: "config_reloaded" in box.log("deliverer").text())
-    wait_until(lambda: box.submit() and box.queue_empty() is None and read(f"{box.dir}/said").endswith(b"new\n"), 4)
-    assert not os.path.exists(f"{box.dir}/two")
+    wait_until(lambda: box.submit() and box.queue_empty() is None and read(f"{box.open_dir}/said").endswith(b"new\n"), 4)
+    assert not os.path.exists(f"{box.open_dir}/two")
 
 
 def stored(paths):
@@ -447,11 +454,12 @@ def stored(paths):
 def test_kills_lose_nothing(box):
     """Only a killed deliverer doubles mail: at most one message for each of its connections."""
     connections, rng, kills = 3, random.Random(20261225), 0
-    os.mkdir(f"{box.dir}/mail")
-    os.mkdir(f"{box.dir}/out")
-    program = write(f"{box.dir}/program", f'#!/bin/sh\nf=$(mktemp -p {box.dir}/out) && cat >"$f" && mv "$f" "$f.done"\n', 0o700)
+    os.mkdir(f"{box.open_dir}/mail")
+    os.mkdir(f"{box.open_dir}/out")
+    program = write(f"{box.open_dir}/program", f'#!/bin/sh\nf=$(mktemp -p {box.open_dir}/out) && cat >"$f" && mv "$f" "$f.done"\n', 0o700)
+    give_to_deliverer(box.open_dir)
     box.start(config={**QUICK, "log": {"level": "info"}, "limits": [{"destination": "*", "connections": connections}],
-                      "routes": [{"domain": "box.example", "via": f"maildir:{box.dir}/mail/all"}, {"domain": "run.example", "via": f"program:{program}"}]})
+                      "routes": [{"domain": "box.example", "via": f"maildir:{box.open_dir}/mail/all"}, {"domain": "run.example", "via": f"program:{program}"}]})
     load = Load(box.address, sessions=4, pause=0.02, rcpts_of=lambda n: [f"u{n}@box.example", f"u{n}@run.example"]).start()
     for role in ["deliverer", "scheduler", "deliverer", "deliverer", "ingress", "deliverer"]:
         enough = load.books.count(ACCEPTED) + rng.randint(15, 30)
@@ -460,7 +468,7 @@ def test_kills_lose_nothing(box):
         kills += role == "deliverer"
     books = load.stop()
     box.queue_empty(120)
-    oracle = Oracle(books, stored(glob.glob(f"{box.dir}/mail/all/new/*") + glob.glob(f"{box.dir}/out/*.done")))
+    oracle = Oracle(books, stored(glob.glob(f"{box.open_dir}/mail/all/new/*") + glob.glob(f"{box.open_dir}/out/*.done")))
     assert not oracle.lost() + oracle.phantoms() + oracle.damaged() + oracle.strange
     doubled = collections.Counter(rcpt.split("@")[1] for (_, rcpt), copies in oracle.copies.items() for _ in copies[1:])
     assert all(n <= kills * connections for n in doubled.values()), doubled

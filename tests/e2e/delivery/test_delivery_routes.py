@@ -12,7 +12,7 @@ QUEUE = {"retry": ["1s", "1s"], "retry_jitter": "0%", "delay_warning": "0s"}
 @pytest.fixture
 def routed(box, mx):
     """One box with every kind of route, each to a sink of its own."""
-    box.lmtp_path = f"{box.dir}/lmtp"
+    box.lmtp_path = f"{box.open_dir}/lmtp"
     port = box.smtp_port
     box.hop = mx(box, "127.0.0.3")
     box.other = mx(box, "127.0.0.4")

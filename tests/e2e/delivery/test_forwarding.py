@@ -31,11 +31,11 @@ def forwarder():
     b.plain = b.new_sink(host=PLAIN, extensions=("PIPELINING",))
     b.dns.mx("plain.example", (10, "mx.plain.example", PLAIN))
     b.dns.mx("relayed.example", (10, "mx.dest.example"))
-    b.lmtp = b.new_sink(path=b.dir + "/lmtp", lmtp=True)
+    b.lmtp = b.new_sink(path=b.open_dir + "/lmtp", lmtp=True)
     b.sink.rules["rcpt"] = lambda _, to: "550 5.1.1 unknown" if to.startswith("gone") else None
     b.start(config={
         "ingress": {"mailauth": {"policy": "mark"}, "relay_domains": ["relayed.example"]},
-        "routes": [{"domain": "ours.example", "via": f"lmtp:unix:{b.dir}/lmtp"}],
+        "routes": [{"domain": "ours.example", "via": f"lmtp:unix:{b.open_dir}/lmtp"}],
         "tables": [{"name": "aliases", "type": "pcre", "entries": [r"/^plain\.(.*)@fwd\.example$/ $1@plain.example", r"/^to\.(.*)@fwd\.example$/ $1@dest.example"]}],
         "rewrite": {"virtual_aliases": ["aliases"], "virtual_domains": ["fwd.example"]},
         "dkim": {"also_sign_as": "ours.example", "keys": [{"domain": "ours.example", "selector": k["selector"], "key_file": k["file"]} for k in made]},

@@ -17,7 +17,7 @@ def box():
     b = Box("generic")
     b.keys = Keys(b)
     b.keys.new("r1")
-    b.lmtp = b.new_sink(path=os.path.join(b.dir, "lmtp"), lmtp=True)
+    b.lmtp = b.new_sink(path=os.path.join(b.open_dir, "lmtp"), lmtp=True)
     b.start(config={
         **b.keys.config(),
         **NO_RETURN_PATHS,
@@ -25,7 +25,7 @@ def box():
                                                   "bad@host1.internal.example x@@y",
                                                   "@old.example @a-much-longer-name.example"]}],
         "rewrite": {"generic": ["public"]},
-        "routes": [{"domain": "ours.example", "via": f"lmtp:unix:{b.dir}/lmtp"}],
+        "routes": [{"domain": "ours.example", "via": f"lmtp:unix:{b.open_dir}/lmtp"}],
         "limits": [{"destination": "dest.example", "recipients_per_message": 1}],
     })
     yield b

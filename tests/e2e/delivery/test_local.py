@@ -431,7 +431,7 @@ def test_a_command_is_killed_at_the_timeout(site):
 
 def test_orders_come_from_the_deliverer_only(site):
     st = os.stat(site.socket)
-    assert (st.st_uid, st.st_gid, st.st_mode & 0o7) == (site.accounts.uid[DAEMONS], 0, 0)
+    assert (st.st_uid, st.st_gid, st.st_mode & 0o7) == (site.accounts.uid[DAEMONS], 0, 6)  # for the deliverer's user
     with socket.socket(socket.AF_UNIX) as s:
         s.connect(site.socket)
         assert s.recv(100) == b""

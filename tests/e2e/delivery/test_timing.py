@@ -27,10 +27,10 @@ STRANGER = "127.0.0.9"
 def timed():
     b, port = Box("timing"), free_port()
     b.http = Api(port, new_token(b, "shop"))
-    b.lmtp = b.new_sink(path=b.dir + "/lmtp", lmtp=True)
+    b.lmtp = b.new_sink(path=b.open_dir + "/lmtp", lmtp=True)
     # Nothing is tried again, and nobody is warned, unless a deadline causes it.
     b.start(config={"timing": TIMING, "queue": {"retry": ["1h"], "lifetime": "3h"},
-                    "routes": [{"domain": "ours.example", "via": f"lmtp:unix:{b.dir}/lmtp"}],
+                    "routes": [{"domain": "ours.example", "via": f"lmtp:unix:{b.open_dir}/lmtp"}],
                     "ingress": {"http": {"address": f"127.0.0.1:{port}", "tokens": os.path.join(b.dir, "tokens")}}})
     yield b
     b.close()

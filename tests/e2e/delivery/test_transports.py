@@ -21,7 +21,7 @@ def site():
     b.hop = hop = {name: f"[{s.host}]:{b.smtp_port}" for name, s in b.relay.items()}
     b.ports = {name: free_port() for name in ("apps", "logins")}
     users.add(b, f"{b.dir}/users", "crm@src.example", "a long password")
-    with sqlite3.connect(f"{b.dir}/routes.db") as db:
+    with sqlite3.connect(f"{b.open_dir}/routes.db") as db:
         db.execute("create table transport (k, v)")
         db.executemany("insert into transport values (?, ?)", [("sql.example", f"smtp:{hop['sql']}"), ("typo.example", "dovecott"),
                                                                ("evil.example", "program:/bin/true")])
@@ -51,7 +51,7 @@ def site():
             "tables": [{"name": "transport", "entries": [f"vip@partner.example smtp:{hop['table']}", ".below.example named:", "kept.below.example :",
                                                          f"inside.example relay:{hop['table']}", "dest.example smtp:",
                                                          "dead.example error:5.1.2 No mail for this domain"]},
-                       {"name": "sql", "type": "sqlite", "file": f"{b.dir}/routes.db", "query": "select v from transport where k = :key"},
+                       {"name": "sql", "type": "sqlite", "file": f"{b.open_dir}/routes.db", "query": "select v from transport where k = :key"},
                        {"name": "senders", "entries": [f"@shop.example {hop['by_sender']}", "plain@shop.example DUNNO"]}]})
         yield b
     finally:

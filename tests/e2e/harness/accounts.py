@@ -5,29 +5,30 @@ import os
 import pathlib
 import shlex
 import shutil
-import subprocess
 
 import pytest
 
-from .box import BIN, ROLES, ROOT, Box, Process
+from .box import BIN, ROLES, Box, Process
+from .package_users import unit_capabilities, why_not
 from .wait import wait_until
 
 DAEMONS = "postrider"
-needs_accounts = pytest.mark.skipif(
-    os.geteuid() != 0 or subprocess.run(["unshare", "-m", "true"], capture_output=True, check=False).returncode != 0,
-    reason="needs root and mount namespaces")
+USERS = {role: f"{DAEMONS}-{role}" for role in ("ingress", "deliverer")}
+needs_accounts = pytest.mark.skipif(bool(why_not()), reason="needs root and mount namespaces")
 
 
 class Accounts:
     def __init__(self, directory, names):
         self.dir = pathlib.Path(directory)
-        self.uid = {name: 41000 + i for i, name in enumerate([DAEMONS, *names])}
+        self.uid = {name: 41000 + i for i, name in enumerate([DAEMONS, *names, *USERS.values()])}
         self.mounts = {}
         for file, line in (("passwd", "{0}:x:{1}:{1}::{2}:/bin/sh"), ("group", "{0}:x:{1}:")):
             system = pathlib.Path("/etc", file).read_text().splitlines()
             lines = [x for x in system if x.split(":")[0] not in self.uid]
             lines += [line.format(name, uid, self.home(name)) for name, uid in self.uid.items()]
             self.mounts["/etc/" + file] = self.write(file, "\n".join(lines) + "\n")
+        for user in USERS.values():
+            self.add_to_group(DAEMONS, user)
         self.folder("home")
         for name in self.uid:
             self.folder(f"home/{name}", name, 0o700)
@@ -69,14 +70,8 @@ def maildir(path):
     return [pathlib.Path(p).read_text() for p in sorted(glob.glob(f"{path}/new/*"))]
 
 
-def unit_capabilities(service="postrider-local"):
-    unit = pathlib.Path(ROOT, f"deploy/systemd/{service}.service.in").read_text()
-    names = unit.split("CapabilityBoundingSet=")[1].splitlines()[0].split()
-    return ",".join(["-all", *("+" + name[4:].lower() for name in names)])
-
-
 class LocalBox(Box):
-    """The daemons run as their own user, and postrider-local with the capabilities of its systemd unit."""
+    """The daemons and postrider-local have exactly the capabilities of their systemd units."""
 
     def __init__(self, name, users):
         super().__init__(name)
@@ -93,12 +88,10 @@ class LocalBox(Box):
     def enclose(self):
         """Call it again after a change of accounts.mounts."""
         a = self.accounts
-        leaks = a.write("lsan.supp", pathlib.Path(ROOT, "tests/e2e/lsan.supp").read_text())
-        env = ["env", f"LSAN_OPTIONS=suppressions={leaks}:print_suppressions=0"]
         for role in ROLES:
-            self.processes[role].argv = a.command(
-                [*env, f"{self.dir}/bin/postrider-{role}", "-c", self.config_path], DAEMONS
-            )
+            daemon = [f"{self.dir}/bin/postrider-{role}", "-c", self.config_path]
+            argv = a.command(daemon, DAEMONS, unit_capabilities(f"postrider-{role}"))
+            self.processes[role] = Process(role, argv, self.dir)
         agent = [
             "setpriv",
             "--bounding-set",
@@ -107,7 +100,7 @@ class LocalBox(Box):
             "-c",
             self.config_path,
         ]
-        self.agent = self.processes["local"] = Process("local", a.command([*env, *agent]), self.dir)
+        self.agent = self.processes["local"] = Process("local", a.command(agent), self.dir)
 
     def base(self):
         return {**super().base(), "local": {"socket": self.socket}}

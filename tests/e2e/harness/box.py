@@ -2,6 +2,7 @@
 import contextlib
 import copy
 import ctypes
+import functools
 import glob
 import os
 import re
@@ -13,7 +14,7 @@ import threading
 
 import yaml
 
-from . import init_settings
+from . import init_settings, package_users
 from .admin import Admin
 from .dns import Dns
 from .logs import Log
@@ -44,13 +45,16 @@ def root_option():
 
 
 def sanitizer_env(directory, name, seed=SEED):
+    """directory None: reports go to standard error."""
+    log_path = f"{directory}/sanitizer.{name}" if directory else "stderr"
+    leaks, races = (package_users.readable(f"{ROOT}/tests/{file}") for file in ("e2e/lsan.supp", "tsan.supp"))
     env = dict(os.environ, POSTRIDER_TEST_SEED=f"{seed} {name}")
-    env["ASAN_OPTIONS"] = f"detect_leaks=1:abort_on_error=0:exitcode=99:log_path={directory}/sanitizer.{name}"
+    env["ASAN_OPTIONS"] = f"detect_leaks=1:abort_on_error=0:exitcode=99:log_path={log_path}"
     env["ASAN_OPTIONS"] += ":malloc_context_size=" + os.environ.get("POSTRIDER_STACK_DEPTH", "30")
     env["ASAN_OPTIONS"] += ":detect_odr_violation=0:quarantine_size_mb=16"  # the first is for C++; fresh pages are costly
-    env["UBSAN_OPTIONS"] = f"print_stacktrace=1:log_path={directory}/sanitizer.{name}"
-    env["LSAN_OPTIONS"] = f"suppressions={os.path.join(ROOT, 'tests', 'e2e', 'lsan.supp')}:print_suppressions=0"
-    env["TSAN_OPTIONS"] = f"suppressions={os.path.join(ROOT, 'tests', 'tsan.supp')}:log_path={directory}/sanitizer.{name}"
+    env["UBSAN_OPTIONS"] = f"print_stacktrace=1:log_path={log_path}"
+    env["LSAN_OPTIONS"] = f"suppressions={leaks}:print_suppressions=0"
+    env["TSAN_OPTIONS"] = f"suppressions={races}:log_path={log_path}"
     env["TZ"] = "UTC"
     return env
 
@@ -105,12 +109,16 @@ class Process:
             enter(self.netns)
 
     def environment(self):
-        return sanitizer_env(self.directory, self.name, self.seed)
+        """Sanitizers report in the log, because the user of a role cannot write into the directory."""
+        return sanitizer_env(None, self.name, self.seed)
+
+    def command(self):
+        return self.argv
 
     def start(self):
         self.killed = False
         with open(self.log.path, "ab") as out:
-            self.popen = subprocess.Popen(self.argv, stdin=subprocess.DEVNULL, stdout=out, stderr=out, cwd=self.directory,
+            self.popen = subprocess.Popen(self.command(), stdin=subprocess.DEVNULL, stdout=out, stderr=out, cwd=self.directory,
                                           env=self.environment(), preexec_fn=self.prepare)
 
     @property
@@ -163,6 +171,26 @@ class Process:
                     return int(line.split()[1]) * 1024
         raise AssertionError(key)
 
+    def limit_files(self, soft):
+        """Returns the limit before. As the process's own user, because root may lack CAP_SYS_RESOURCE."""
+        with open(f"/proc/{self.pid}/status", encoding="ascii") as f:
+            user, group = (int(line.split()[1]) for line in f if line.startswith(("Uid:", "Gid:")))
+        prlimit = functools.partial(subprocess.check_output, user=user, group=group)
+        before = int(prlimit(["prlimit", f"--pid={self.pid}", "--nofile", "--output=SOFT", "--noheadings"]))
+        prlimit(["prlimit", f"--pid={self.pid}", f"--nofile={soft}:"])
+        return before
+
+
+class Daemon(Process):
+    """A scheduler, ingress or deliverer, started as the package does where that is possible (package_users.py)."""
+
+    def __init__(self, name, role, config_path, directory):
+        super().__init__(name, [program("postrider-" + role), "-c", config_path, *root_option()], directory)
+        self.launcher = package_users.launcher(role) if package_users.in_use() else []
+
+    def command(self):
+        return [*self.launcher, *self.argv]
+
 
 class Box:
     live = []  # for reports of failures
@@ -187,9 +215,15 @@ class Box:
         self.processes = {}
         self.failed = False
         for role in ROLES:
-            argv = [program("postrider-" + role), "-c", self.config_path] + root_option()
-            self.processes[role] = Process(role, argv, self.dir)
+            self.processes[role] = Daemon(role, role, self.config_path, self.dir)
         Box.live.append(self)
+
+    @functools.cached_property
+    def open_dir(self):
+        """For what a role opens by itself (docs/operate/users.md). Like /etc/postrider, `dir` is closed to it."""
+        os.mkdir(path := self.dir + ".open")
+        os.chmod(path, 0o755)
+        return path
 
     # ---- configuration
 
@@ -277,7 +311,8 @@ class Box:
             violations = [v for s in self.sinks for v in s.violations]
             Box.live.remove(self)
             if not (reports or violations or self.failed or os.environ.get("POSTRIDER_KEEP")):
-                shutil.rmtree(self.dir, ignore_errors=True)
+                for folder in (self.dir, self.dir + ".open"):
+                    shutil.rmtree(folder, ignore_errors=True)
         assert not reports, reports
         assert not violations, "\n".join(violations)
 

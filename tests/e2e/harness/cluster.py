@@ -5,13 +5,13 @@ import signal
 
 from . import elections
 from .admin import Admin, ApiError
-from .box import Box, Process, merge, program, root_option, save_yaml
+from .box import Box, Daemon, merge, save_yaml
 from .cli import Cli
 from .ports import free_port
 from .wait import wait_until
 
 
-class Scheduler(Process):
+class Scheduler(Daemon):
     """Once the test has ended or frozen one, its cluster has elections again."""
 
     def environment(self):
@@ -63,7 +63,7 @@ class Cluster(Box):
             node["key"] = self.new_key("scheduler", name, name)[0]
         if listed:
             self.listed.append(node)
-        p = Scheduler(name, [program("postrider-scheduler"), "-c", self.config_of(name)] + root_option(), self.dir)
+        p = Scheduler(name, "scheduler", self.config_of(name), self.dir)
         p.node, p.elections = node, self.elections
         p.netns = self.network.path(name) if self.network else None
         self.nodes[name] = self.processes[name] = p
@@ -84,8 +84,7 @@ class Cluster(Box):
             Cli(self).ok("keys", "allow", *line, "--dir", self.keys_of(name), config=False)
 
     def new_deliverer(self, name):
-        p = Process(name, [program("postrider-deliverer"), "-c", self.config_of(name)] + root_option(), self.dir)
-        self.processes[name] = p
+        self.processes[name] = Daemon(name, "deliverer", self.config_of(name), self.dir)
 
     def config_of(self, name):
         return os.path.join(self.dir, name + ".yaml")

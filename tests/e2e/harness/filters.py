@@ -9,6 +9,7 @@ import threading
 
 from .alone import command
 from .manual import block
+from .package_users import INGRESS, give
 from .wait import wait_until
 
 
@@ -25,6 +26,7 @@ class Filter:
         try:
             self.start()
             wait_until(lambda: self.answers(self.path), 60, lambda: f"{type(self).__name__}:\n{self.log()}")
+            give(self.path, INGRESS)
         except BaseException:
             self.close()
             raise

@@ -93,6 +93,7 @@ def serve(folder, wanted):
 
     d = Description(b"test", 0x01000001, 0xFF, **{name: types[name](lambda *a, name=name: called(name, *a)) for name in wanted})
     assert lib.smfi_setconn(f"unix:{folder}/milter".encode()) == 0 and lib.smfi_register(d) == 0 and lib.smfi_opensocket(1) == 0
+    os.chmod(f"{folder}/milter", 0o666)
     open(f"{folder}/ready", "w", encoding="ascii").close()
     lib.smfi_main()
 

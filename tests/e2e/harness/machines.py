@@ -8,7 +8,7 @@ import signal
 import subprocess
 
 from .admin import Admin
-from .box import ROLES, Process, merge, program, root_option, save_yaml
+from .box import ROLES, Daemon, merge, save_yaml
 from .cli import Cli
 from .ports import free_port
 from .wait import wait_until
@@ -49,8 +49,7 @@ class Machine:
 
     def process(self, role):
         name = f"{self.name}-{role}"
-        argv = [program("postrider-" + role), "-c", self.config_path, *root_option()]
-        return self.box.processes.setdefault(name, Process(name, argv, self.dir))
+        return self.box.processes.setdefault(name, Daemon(name, role, self.config_path, self.dir))
 
     def start(self, *roles):
         for role in roles or self.roles:

@@ -3,7 +3,7 @@
 import os
 
 from .admin import Admin
-from .box import Box, Process, merge, program, root_option, save_yaml
+from .box import Box, Daemon, merge, save_yaml
 from .ports import free_port
 from .smtp import Smtp
 
@@ -49,8 +49,7 @@ class Pair(Box):
         )
         self.second_port = free_port()
         self.second_config = os.path.join(self.dir, "second.yaml")
-        argv = [program("postrider-ingress"), "-c", self.second_config] + root_option()
-        self.processes["second"] = Process("second", argv, self.dir)
+        self.processes["second"] = Daemon("second", "ingress", self.second_config, self.dir)
 
     def write_config(self, extra=None):
         config = super().write_config(extra)

@@ -19,7 +19,7 @@ from .wait import wait_until
 
 libc = ctypes.CDLL(None, use_errno=True)
 PIDFD_GETFD = 438
-LOAD, KNOWS, OPEN, BIND, BEGIN, COMMIT, UNLINK = range(7)  # common/sys/broker.h
+LOAD, KNOWS, OPEN, BIND, BEGIN, COMMIT, UNLINK, DKIM_RECORD = range(8)  # common/sys/broker.h
 WIRE_ROLES = {"ingress": 0, "deliverer": 1}
 UNREAD_BYTES = termios.TIOCOUTQ
 

@@ -1,39 +1,30 @@
-"""A Postrider with the users of the package, the capabilities of its units, and a closed directory for its files."""
+"""A Postrider with exactly the capabilities of the package's units, so its files must really belong to `postrider`."""
 
 import contextlib
 import os
 import pathlib
-import shutil
-import tempfile
 
-from .accounts import DAEMONS, Accounts, unit_capabilities
+from .accounts import DAEMONS, Accounts
 from .box import BIN, ROLES, Box, Process
+from .package_users import unit_capabilities
 from .reach import Role
-
-USERS = {role: f"{DAEMONS}-{role}" for role in ("ingress", "deliverer")}
 
 
 class SeparatedBox(Box):
     def __init__(self, name, config=None, users=()):
         super().__init__(name, config)
-        self.open_dir = tempfile.mkdtemp(prefix="pr-", dir="/var/tmp")  # for what all users reach
-        os.chmod(self.open_dir, 0o755)
-        a = self.accounts = Accounts(self.open_dir, [*USERS.values(), *users])
-        for user in USERS.values():
-            a.add_to_group(DAEMONS, user)
+        a = self.accounts = Accounts(self.open_dir, users)
         a.mounts[a.folder("bin")] = BIN  # the checkout may be closed to other users
-        # The search for leaks traces its own process, which these daemons forbid. They cannot write reports to files.
-        self.env = "env ASAN_OPTIONS=detect_leaks=0:exitcode=99 LSAN_OPTIONS= UBSAN_OPTIONS=print_stacktrace=1".split()
         self.spool = a.folder("spool", DAEMONS, 0o3733)
         os.chown(self.dir, 0, a.uid[DAEMONS])
         os.chmod(self.dir, 0o750)
         for role in ROLES:
-            self.processes[role].argv = self.daemon(role, self.config_path)
+            self.processes[role] = Process(role, self.daemon(role, self.config_path), self.dir)
 
     def service(self, unit, *argv):
         """The command line that starts a program as that unit does."""
         program, *arguments = argv
-        line = [*self.env, f"{self.open_dir}/bin/{program}", *arguments]
+        line = [f"{self.open_dir}/bin/{program}", *arguments]
         return self.accounts.command(line, DAEMONS, unit_capabilities(unit))
 
     def daemon(self, role, config_path):
@@ -66,9 +57,3 @@ class SeparatedBox(Box):
 
     def roles(self):
         return {role: Role(self.processes[role].pid) for role in ROLES}
-
-    def close(self):
-        try:
-            super().close()
-        finally:
-            shutil.rmtree(self.open_dir)

@@ -164,6 +164,7 @@ class Sink:
             if os.path.exists(self.path):
                 os.unlink(self.path)
             self.server = await asyncio.start_unix_server(self._serve, self.path)
+            os.chmod(self.path, 0o666)
         else:
             family = socket.AF_INET6 if ":" in self.host else socket.AF_INET
             self.server = await asyncio.start_server(self._serve, self.host, self.port, family=family, backlog=1024,

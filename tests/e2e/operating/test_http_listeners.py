@@ -126,14 +126,13 @@ def test_beside_many_smtp_clients(server):
 @pytest.mark.parametrize("kind", ["http", "unsubscribe", "ingress"])
 def test_it_accepts_again_after_a_lack_of_descriptors(listener):
     early = listener.ask()
-    soft, hard = resource.prlimit(listener.process.pid, resource.RLIMIT_NOFILE)
-    resource.prlimit(listener.process.pid, resource.RLIMIT_NOFILE, (16, hard))
+    before = listener.process.limit_files(16)
     try:
         listener.tcp()
         clock.advance(0.2)  # it tries to accept
         listener.ask(early)
     finally:
-        resource.prlimit(listener.process.pid, resource.RLIMIT_NOFILE, (soft, hard))
+        listener.process.limit_files(before)
     listener.ask()
 
 

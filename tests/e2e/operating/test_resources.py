@@ -1,7 +1,6 @@
 """A daemon that is short of memory or files, or has an expired certificate, says so and goes on; a stop waits for no
 neighbour."""
 import os
-import resource
 import socket
 
 from harness.cli import Cli
@@ -17,14 +16,10 @@ from harness.reload import reload
 MIB = 1 << 20
 
 
-def limit_files(process, n):
-    resource.prlimit(process.pid, resource.RLIMIT_NOFILE, (n, resource.getrlimit(resource.RLIMIT_NOFILE)[1]))
-
-
 def test_clients_beyond_the_open_files(box):
     box.start(config={"log": {"level": "info"}})
     ingress = box.processes["ingress"]
-    limit_files(ingress, 200)
+    ingress.limit_files(200)
     with box.smtp() as early:
         idle = [socket.create_connection(box.address, 20, (f"127.0.1.{i % 50 + 1}", 0)) for i in range(250)]
         assert {s.recv(100)[:4] for s in idle} == {b"220 ", b"421 "}
@@ -33,12 +28,12 @@ def test_clients_beyond_the_open_files(box):
         early.message("s@src.example", "early@dest.example", mail())
 
         # With no descriptor left at all, a waiting client does not keep the thread from its sessions.
-        limit_files(ingress, 3)
+        ingress.limit_files(3)
         late = [socket.create_connection(box.address, 20) for _ in range(8)]
         early.message("s@src.example", "still@dest.example", mail())
     for s in idle:
         s.close()
-    limit_files(ingress, 1000)
+    ingress.limit_files(1000)
     for s in late:
         with s:
             assert s.recv(100).startswith(b"220 ")
@@ -49,7 +44,7 @@ def test_clients_beyond_the_open_files(box):
 def test_connections_to_the_bus_leave_the_scheduler_its_files(box):
     box.start(config={"log": {"level": "info"}})
     scheduler = box.processes["scheduler"]
-    limit_files(scheduler, 300)
+    scheduler.limit_files(300)
     idle = [socket.socket(socket.AF_UNIX) for _ in range(300)]
     for s in idle:
         s.connect(os.path.join(box.config["runtime_dir"], "bus"))

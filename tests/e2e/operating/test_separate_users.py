@@ -10,14 +10,16 @@ import subprocess
 
 import pytest
 from harness import breakable, reach, tls
-from harness.accounts import DAEMONS, maildir, needs_accounts, unit_capabilities
-from harness.box import ROLES, Process
+from harness.accounts import DAEMONS, USERS, maildir, needs_accounts
+from harness.box import ROLES, Process, sanitizer_env
 from harness.cli import Cli
 from harness.dkim_keys import Keys, signatures
+from harness.hosted import Hosted
 from harness.machines import Machine, five_ports
+from harness.package_users import unit_capabilities
 from harness.ports import free_port
 from harness.receivers import Webhook
-from harness.separated import USERS, SeparatedBox
+from harness.separated import SeparatedBox
 from harness.smtp import mail
 from harness.wait import wait_until
 
@@ -43,8 +45,8 @@ def user_of(box, pid):
 
 
 def command(box, *words, user=None, stdin=""):
-    argv = box.accounts.command([*box.env, f"{box.open_dir}/bin/postrider", *words], user)
-    env = dict(os.environ, POSTRIDER_CONFIG=box.config_path)
+    argv = box.accounts.command([f"{box.open_dir}/bin/postrider", *words], user)
+    env = dict(sanitizer_env(None, "postrider"), POSTRIDER_CONFIG=box.config_path)
     return subprocess.run(argv, input=stdin, capture_output=True, text=True, env=env, timeout=120, check=False)
 
 
@@ -120,10 +122,19 @@ def test_the_broker_refuses_everything_else(full, name):
 
 
 def any_operation(broker, path):
-    for operation in range(reach.KNOWS, reach.UNLINK + 3):
+    for operation in range(reach.KNOWS, reach.DKIM_RECORD + 3):
         with contextlib.suppress(PermissionError):
             return reach.ask(broker, operation, path)
     return False
+
+
+def test_the_ingress_gets_only_the_public_half_of_a_dkim_key(full):
+    def gets_a_record(broker, path):
+        return os.read(reach.ask(broker, reach.DKIM_RECORD, path), 4096).startswith(b"v=DKIM1; k=")
+
+    ingress, key = full.roles()["ingress"], breakable.file_of(full, "dkim.keys[].key_file")
+    assert ingress.can(gets_a_record, key) and not ingress.can(reach.opens, key)
+    assert not ingress.can(gets_a_record, breakable.file_of(full, "delivery.tls_key"))
 
 
 def test_a_file_that_hangs_holds_up_no_other(full):
@@ -182,6 +193,41 @@ def test_a_role_cannot_hide_by_hanging_up(box):
         os.kill(scheduler, signal.SIGCONT)
     (refusal,) = box.log("scheduler").wait("admin_refused")
     assert (refusal["path"], refusal["why"]) == ("/api/v1/flush", "not allowed")
+
+
+def test_a_data_directory_that_all_users_may_enter(box):
+    """As mkdir and chown leave it."""
+    data = box.write_config()["data_dir"]
+    for path in (box.dir, data):
+        os.chmod(path, 0o755)
+    box.start()
+    box.submit("a@dest.example")
+    box.sink.one("a@dest.example")
+    for role in USERS:
+        assert not box.roles()[role].can(reach.opens, f"{data}/queue/identity")
+        assert not box.roles()[role].can(reach.connects, f"{data}/run/scheduler.http")
+
+
+def test_the_ingress_asks_the_scheduler_with_a_tenants_rights_only(box):
+    token, site = os.urandom(20).hex(), Hosted(box)
+    box.start(config=site.config({"admin": {"tokens": [{"name": "ops", "role": "admin", "token": token}]}}))
+    site.sign_up()
+    assert site.mailgun("a@dest.example")[0] == 200
+    wait_until(lambda: site.events(recipient="a@dest.example"), 30, "Mailgun's events")
+
+    def is_answered(broker, status, path, secret):
+        os.fchdir(reach.ask(broker, reach.OPEN, f"{box.config['runtime_dir']}/roles/open", os.O_PATH))
+        with socket.socket(socket.AF_UNIX) as s:
+            s.connect("api")
+            login = f"Authorization: Bearer {secret}\r\n" if secret else ""
+            s.sendall(f"GET {path} HTTP/1.0\r\nHost: localhost\r\n{login}\r\n".encode())
+            return int(s.makefile("rb").readline().split()[1]) == status
+
+    ingress = box.roles()["ingress"]
+    assert ingress.can(is_answered, 200, "/api/v1/suppressions", site.secret)
+    assert ingress.can(is_answered, 403, "/api/v1/status", site.secret)
+    for secret in (None, token):
+        assert ingress.can(is_answered, 401, "/api/v1/suppressions", secret)
 
 
 def test_new_files_and_secrets_at_a_reload(box):
@@ -283,7 +329,7 @@ def test_under_the_supervisor(box):
     wait_until(lambda: not any(os.path.exists(f"/proc/{pid}/fd/0") for pid in brokers))
 
 
-@pytest.mark.parametrize("config", [{"written_for": "0.5.0"}, {"one_process": True}])
+@pytest.mark.parametrize("config", [{"separate_users": False}, {"one_process": True}])
 def test_without_it_nothing_changes(box, config):
     box.write_config(config)
     run = box.supervisor()
@@ -298,7 +344,7 @@ def test_without_it_nothing_changes(box, config):
 
 
 def test_the_doctor_notices_a_service_without_the_rights(box):
-    program = [*box.env, f"{box.open_dir}/bin/postrider-ingress", "-c", box.config_path]
+    program = [f"{box.open_dir}/bin/postrider-ingress", "-c", box.config_path]
     box.processes["ingress"].argv = box.accounts.command(program, DAEMONS)
     box.start()
     box.submit("a@dest.example")
@@ -306,15 +352,26 @@ def test_the_doctor_notices_a_service_without_the_rights(box):
     assert "the ingress does not run as postrider-ingress" in command(box, "doctor").stdout
 
 
+def start_local_agent(box):
+    argv = ["setpriv", "--bounding-set", unit_capabilities(), f"{box.open_dir}/bin/postrider-local", "-c"]
+    agent = box.processes["local"] = Process("local", box.accounts.command([*argv, box.config_path]), box.dir)
+    agent.start()
+    wait_until(lambda: "local_ready" in agent.log.text(), 30, agent.log.tail)
+
+
+def test_without_it_the_socket_for_local_delivery_is_closed(box):
+    path = f"{box.open_dir}/agent/socket"
+    box.write_config({"separate_users": False, "local": {"socket": path}})
+    start_local_agent(box)
+    assert os.stat(path).st_mode & 0o7 == 0
+
+
 def test_local_delivery_and_a_maildir(box):
     a = box.accounts
     boxes = a.folder("boxes", "postrider-deliverer", 0o770)
     routes = [{"domain": "ours.example", "via": "local"}, {"domain": "dest.example", "via": f"maildir:{boxes}/%u/"}]
     box.start(config={"routes": routes, "local": {"socket": f"{box.open_dir}/agent/socket"}})
-    argv = ["setpriv", "--bounding-set", unit_capabilities(), f"{box.open_dir}/bin/postrider-local", "-c"]
-    agent = box.processes["local"] = Process("local", a.command([*box.env, *argv, box.config_path]), box.dir)
-    agent.start()
-    wait_until(lambda: "local_ready" in agent.log.text(), 30, agent.log.tail)
+    start_local_agent(box)
     box.submit(["anna@ours.example", "bob@dest.example"], mail("for both"))
     box.queue_empty()
     assert "for both" in (a.spool / "anna").read_text() and "for both" in maildir(boxes / "bob")[0]
@@ -333,7 +390,7 @@ def test_a_cluster_that_grows_by_join(box):
     os.mkdir(edge.run_dir)
     box.give_files()
     for role in USERS:
-        edge.process(role).argv = box.daemon(role, edge.config_path)
+        box.processes[f"edge-{role}"] = Process(f"edge-{role}", box.daemon(role, edge.config_path), box.dir)
         box.processes[role].stop()
     edge.start()
     wait_until(lambda: all(map(edge.is_ready, USERS)), 60)

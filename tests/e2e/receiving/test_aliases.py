@@ -16,7 +16,7 @@ from harness.wait import wait_until
 def box():
     b = Box("aliases")
     b.people = os.path.join(b.dir, "people")
-    b.db = os.path.join(b.dir, "customers")
+    b.db = os.path.join(b.open_dir, "customers")
     with open(os.path.join(b.dir, "lists"), "w", encoding="utf-8") as f:
         for n in range(10):
             f.write(f"list{n}: " + " ".join(f"\\member{n}x{i}@dest.example" for i in range(900)) + "\n")

@@ -22,7 +22,7 @@ def box():
     b = Box("canonical")
     b.keys = Keys(b)
     b.keys.new("r1")
-    b.db = os.path.join(b.dir, "moved")
+    b.db = os.path.join(b.open_dir, "moved")
     with sqlite3.connect(b.db) as db:
         db.execute("CREATE TABLE moved(old TEXT PRIMARY KEY, new TEXT)")
         db.execute("INSERT INTO moved VALUES('old@dest.example', 'new@dest.example')")

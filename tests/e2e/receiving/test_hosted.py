@@ -24,7 +24,7 @@ INSERT INTO alias VALUES ('info@shop.example', 'anna@shop.example, bert@club.exa
 def hosting():
     b, d = Box("hosted"), Postgres()
     d.sql(SCHEMA)
-    b.database, b.mailboxes = d, b.new_sink(path=os.path.join(b.dir, "lmtp"), lmtp=True)
+    b.database, b.mailboxes = d, b.new_sink(path=os.path.join(b.open_dir, "lmtp"), lmtp=True)
     b.http_port, b.inside = free_port(), free_port()
     b.token = Cli(b).ok("token", "new", "--file", os.path.join(b.dir, "tokens"), "shop", "default", config=False).strip()
 

@@ -25,7 +25,7 @@ def served():
     cert, key = tls.make(b.dir, "mx.test.example")
     b.authority = Authority(b.dir)
     subprocess.run([program("postrider"), "passwd", "set", "--file", f"{b.dir}/users", "anna"], input=b"secret\n", check=True, timeout=60)
-    with Libmilter(f"{b.dir}/first") as b.first, Libmilter(f"{b.dir}/last", ["eom"]) as b.last:
+    with Libmilter(f"{b.open_dir}/first") as b.first, Libmilter(f"{b.open_dir}/last", ["eom"]) as b.last:
         b.start(config={"tables": [{"name": "aliases", "entries": ["team@ours.example one@dest.example, two@dest.example"]}],
                         "rewrite": {"virtual_aliases": ["aliases"]}, "ingress": {
             "threads": 1, "auth": {"users": f"{b.dir}/users"}, "certificates": [{"name": "mx", "certificate": cert, "key": key}],

@@ -148,7 +148,7 @@ def test_program_sees_a_whole_message(box):
 
 
 def test_missing_program(box):
-    start_program(box, [f"{box.dir}/absent"])
+    start_program(box, [f"{box.open_dir}/absent"])
     assert "absent cannot be run" in Cli(box).ok("config", "check")
     assert str(send(box)).startswith("451 4.3.5")
     assert "no such file" in box.log("ingress").wait("policy_service_down")[0]["error"]

@@ -142,8 +142,8 @@ def test_mistakes(tmp_path, table, code, words):
 def test_in_the_ingress(box, tmp_path):
     """Checks from a POSIX file, a pattern that must not see `@domain`, and a database that is replaced."""
     (tmp_path / "checks").write_text("/^Subject:.*\\<bet\\>/!/fair/ REJECT\n")
-    (tmp_path / "t.cf").write_text(f"dbpath = {tmp_path}/db\nquery = SELECT goto FROM alias WHERE name = '%s'\n")
-    database(tmp_path / "db", ("a@dest.example", "old@dest.example"))
+    (tmp_path / "t.cf").write_text(f"dbpath = {box.open_dir}/db\nquery = SELECT goto FROM alias WHERE name = '%s'\n")
+    database(f"{box.open_dir}/db", ("a@dest.example", "old@dest.example"))
     box.start(config={
         "ingress": {"checks": {"header": [f"regexp:{tmp_path}/checks"]}},
         "rewrite": {"virtual_aliases": ["pattern", "both"], "generic": ["outside"]},
@@ -157,6 +157,6 @@ def test_in_the_ingress(box, tmp_path):
         250,
     ]
     box.sink.wait("old@dest.example", 2)
-    database(tmp_path / "db", ("a@dest.example", "new@dest.example"))
+    database(f"{box.open_dir}/db", ("a@dest.example", "new@dest.example"))
     assert send(box) == 250
     assert box.sink.one("new@dest.example").sender == "s@outside.example"

@@ -17,6 +17,7 @@ from harness.box import program, sanitizer_env
 from harness.cli import Cli, supervised
 from harness.sink import Drop
 from harness.wait import wait_until
+from harness.package_users import owner
 from harness.sendmail import Family
 
 CONFIG = {"queue": {"retry": ["1h"], "delay_warning": "0s"}}
@@ -39,8 +40,7 @@ def make_spool(box):
     spool = os.path.join(box.config["data_dir"], "maildrop")
     os.makedirs(spool)
     if os.geteuid() == 0:
-        nobody = pwd.getpwnam("nobody")
-        os.chown(spool, nobody.pw_uid, nobody.pw_gid)
+        os.chown(spool, owner().pw_uid, owner().pw_gid)
     os.chmod(spool, 0o3733)
     return spool
 
@@ -207,7 +207,7 @@ def test_another_user(box):
     family.ok("sendmail", "offline@dest.example", text="x\n", **games)
     (name,) = dropped(box)
     st = os.stat(os.path.join(spool, name))
-    assert (st.st_uid, st.st_gid) == (pwd.getpwnam("games").pw_uid, pwd.getpwnam("nobody").pw_gid)
+    assert (st.st_uid, st.st_gid) == (pwd.getpwnam("games").pw_uid, owner().pw_gid)
     assert family.run("sendmail", "-q", **games).returncode == 77
     run = supervised(box)
     try:

@@ -129,6 +129,7 @@ class Fake:
         self.lines, self.connections = [], 0
         self.listener = socket.socket(socket.AF_UNIX)
         self.listener.bind(path)
+        os.chmod(path, 0o666)
         self.listener.listen(16)
         threading.Thread(target=self.run, daemon=True).start()
 
@@ -173,7 +174,7 @@ def ok(words):
     ("proper", ok, Fake.GREETING, 235),
 ])
 def test_servers_that_misbehave(box, name, answers, greeting, code):
-    path = os.path.join(box.dir, "fake")
+    path = os.path.join(box.open_dir, "fake")
     fake = Fake(path, answers, greeting)
     box.start(config=config(box, "unix:" + path, timeout="2s"))
     with session(box) as c:

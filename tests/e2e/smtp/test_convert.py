@@ -22,7 +22,7 @@ def box():
                   "old-bdat": b.new_sink(host=b.host(), extensions=["PIPELINING", "CHUNKING"]),
                   "half": b.new_sink(host=b.host(), extensions=["PIPELINING", "8BITMIME"]),
                   "new": b.new_sink(host=b.host(), extensions=["PIPELINING", "8BITMIME", "SMTPUTF8"]),
-                  "boxes": b.new_sink(path=os.path.join(b.dir, "lmtp"), lmtp=True, extensions=["PIPELINING", "8BITMIME"])}
+                  "boxes": b.new_sink(path=os.path.join(b.open_dir, "lmtp"), lmtp=True, extensions=["PIPELINING", "8BITMIME"])}
     b.start(config={**b.keys.config(), "routes": [
         {"domain": f"{name}.example", "via": f"lmtp:unix:{s.path}" if s.lmtp else f"[{s.host}]:{s.port}"} for name, s in b.hosts_of.items()]
         + [{"domain": f"{d}.example", "via": f"[{b.hosts_of['old'].host}]:{b.smtp_port}"} for d in ("xn--mnchen-3ya", "xn--bcher-kva")]})
