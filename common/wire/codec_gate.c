@@ -63,7 +63,7 @@ static void req_encode(struct wire_encoder *e, const struct wire_msg *m, Postrid
         p->items[i]->silence_all = w->silence_all;
         p->items[i]->urgent = w->urgent;
         p->items[i]->openings = w->openings;
-        p->items[i]->accepted = w->accepted.known ? w->accepted.n + 1 : 0;
+        p->items[i]->accepted = w->accepted + 1;
         p->items[i]->refused = w->pushback.refused;
         p->items[i]->throttled = w->pushback.throttled;
         p->items[i]->deferred = w->pushback.deferred;
@@ -103,7 +103,7 @@ static int req_decode(struct wire_decoder *d, const Postrider__Frame *frame, str
             .silence_all = w->silence_all,
             .urgent = w->urgent,
             .openings = w->openings,
-            .accepted = {w->accepted > 0, w->accepted - (w->accepted > 0)},
+            .accepted = w->accepted - (w->accepted > 0),
             .pushback = {w->refused, w->throttled, w->deferred, w->exempt, w->message_ms,
                          w->cuts, w->cut_after, w->timed, w->delays, w->busy, groups_decode(d, w->groups, w->n_groups),
                          w->answered},

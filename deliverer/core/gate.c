@@ -175,7 +175,7 @@ static void fill(const struct dlv_lane *l, struct dlv_dest *d, struct dlv_want *
         .reach = d->reach.told,
         .urgent = d->told_urgent,
         .openings = d->openings.told,
-        .accepted = {true, d->pushback.accepted},
+        .accepted = d->pushback.accepted,
     };
     bool again = d->told_seq != 0 && pr_mono_since(now, d->told_at) >= GATE_REPORT_MS;
     if ((d->told_seq == 0 || again) && has_feedback(d)) {

@@ -292,7 +292,7 @@ struct dlv_want {
     bool urgent;
     enum mail_reach reach;
     uint32_t openings; /* connections that wait for a turn of the connection rate */
-    struct mail_accepted accepted;
+    uint32_t accepted;
     struct mail_pushback pushback;
 };
 struct dlv_grant {

@@ -77,8 +77,6 @@ void sched_quota_keeper_spent(struct quota_keeper *k, const struct quota_spent *
 /* The budget of this name begins anew. */
 void sched_quota_keeper_forget(struct quota_keeper *k, struct pr_now now, struct pr_slice name);
 void sched_quota_keeper_bounds(struct quota_keeper *k, uint32_t shard, struct pr_slice bounds);
-/* No keeper of an older version can follow, which would lend beyond stored bounds. From now on they are stored. */
-void sched_quota_keeper_record(struct quota_keeper *k);
 void sched_quota_keeper_stored(struct quota_keeper *k, struct pr_now now, uint64_t id, uint64_t period, uint64_t spent, bool ok);
 void sched_quota_keeper_bounds_stored(struct quota_keeper *k, struct pr_now now, uint32_t shard, bool ok);
 /* True: it is the next frame of the shard's session, so grants should go back the way it came. */

@@ -212,7 +212,7 @@ static void lend(struct quota_keeper *k, struct quota_account *a)
         }
         if (!sched_budget_covered(k, a))
             return;
-        if (!sched_loan_cover(l, 1) && k->records) {
+        if (!sched_loan_cover(l, 1)) {
             pr_list_push_back(&k->unrecorded, &a->unrecorded);
             return;
         }
@@ -256,8 +256,7 @@ void sched_loan_stock(struct quota_keeper *k, struct quota_loan *l, uint64_t ahe
     if (loan_unused(l) > wanted / 2)
         return;
     (void)sched_loan_cover(l, wanted - loan_unused(l)); /* in one write */
-    while (loan_unused(l) < wanted && has_plenty(k, a) && sched_budget_covered(k, a) &&
-           (sched_loan_cover(l, 1) || !k->records))
+    while (loan_unused(l) < wanted && has_plenty(k, a) && sched_budget_covered(k, a) && sched_loan_cover(l, 1))
         give(a, l);
 }
 

@@ -341,8 +341,6 @@ void sched_quota_keeper_bounds(struct quota_keeper *k, uint32_t shard, struct pr
     k->n_missing++;
 }
 
-void sched_quota_keeper_record(struct quota_keeper *k) { k->records = true; }
-
 void sched_quota_keeper_bounds_stored(struct quota_keeper *k, struct pr_now now, uint32_t shard, bool ok)
 {
     struct pr_list *n;
@@ -363,7 +361,7 @@ static void write_bounds(struct quota_keeper *k, uint32_t shard, bool lower)
         sched_bounds_lower(&b->bounds);
     for (const struct pr_list *it = b->all.next; lower && it != &b->all; it = it->next)
         (void)sched_loan_cover(pr_list_entry(it, const struct quota_loan, of_borrower), 0);
-    if (k->records && k->now.mono.ms >= k->write_at.ms && sched_bounds_write(&b->bounds, &row) && !k->act->store_bounds(k->data, shard, row))
+    if (k->now.mono.ms >= k->write_at.ms && sched_bounds_write(&b->bounds, &row) && !k->act->store_bounds(k->data, shard, row))
         sched_quota_keeper_bounds_stored(k, k->now, shard, false);
 }
 

@@ -75,7 +75,7 @@ struct quota_keeper {
     pr_mono since; /* the takeover */
     pr_mono begun; /* tickets of the keeper before may have been used until then */
     pr_mono hello_at, lower_at, write_at;
-    bool records, draining;
+    bool draining;
     uint64_t recovered_ms, spent_ms; /* sched_quota_keeper_recovered */
     struct pr_map accounts, by_id;
     struct pr_list unrecorded;

@@ -82,13 +82,13 @@ bool sched_warmup_advance(struct warmup_record *r, const struct quota_calendar *
     bool turned = sched_warmup_turn(r, c->first_day, now), same = before.first_day == c->first_day;
     for (int i = 0; r->day > before.day && i < MAIL_CLASS_NR; i++)
         r->recent[i] = faded(PR_MAX(before.accepted[i], faded(before.recent[i], 1)), r->day - before.day - 1);
-    r->by_volume = same && before.by_volume && c->by_volume;
+    r->by_volume = same && before.by_volume && !c->cap;
     r->active_day = same ? before.active_day : 0;
     if (same && !before.by_volume && before.lent > 0)
         r->active_day = before.day;
     if (r->by_volume)
         follow_volume(r, &before, c);
-    else if (c->by_volume && c->by_volume_day != 0)
+    else if (!c->cap && c->by_volume_day != 0)
         adopt(r, c);
     return turned || r->repeated != before.repeated;
 }
@@ -113,7 +113,7 @@ uint64_t sched_warmup_reserve(const struct warmup_record *r, const struct quota_
                               pr_wall now)
 {
     uint64_t amount = sched_warmup_amount(r, c), expected = 0;
-    if ((!c->by_volume && !c->cap) || amount == UINT64_MAX)
+    if (amount == UINT64_MAX)
         return 0;
     for (unsigned higher = 0; higher < class_; higher++)
         expected += still_expected(r, higher);

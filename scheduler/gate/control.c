@@ -26,7 +26,7 @@ static bool transactions_hang(const struct control *c, const struct control_repo
 static bool rate_leaves_window_idle(const struct control *c, const struct control_report *r, pr_mono now)
 {
     uint64_t per_hour = pr_throttle_per_hour(&c->rate, (int64_t)now.ms);
-    if (r->ok > 0 && r->pushback.message_ms == 0) /* older deliverers do not tell */
+    if (r->ok > 0 && r->pushback.message_ms == 0) /* the lane has timed no delivery yet */
         return false;
     return per_hour != 0 && !transactions_hang(c, r, per_hour, now) &&
            per_hour * r->pushback.message_ms * 5 / 4 < (uint64_t)c->window.size * HOUR_MS;

@@ -418,7 +418,7 @@ static void acknowledge(struct gate *g, struct entry *e, const struct gate_want 
         sched_entry_charge(e, w->open);
     }
     e->open = w->open;
-    set_accepted(e, PR_MIN(w->accepted.known ? w->accepted.n : w->open, e->slots));
+    set_accepted(e, PR_MIN(w->accepted, e->slots));
 }
 
 /* The lane may keep what it has open. Of a rate it gets one message, which is never more than its share under the earlier gate. */

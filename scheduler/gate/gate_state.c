@@ -171,8 +171,6 @@ static struct control_report report_of(const struct path *p, const struct gate_w
                                .has_backlog = sched_path_wants(p) > p->control.window.size,
                                .since_ok_ms = pr_mono_since(now, p->worked_at)};
     r.pushback.refused = p->accepted == 0 ? 0 : bounded(r.pushback.refused);
-    if (!w->accepted.known && w->ok > 0) /* an older deliverer reports a refusal as a failure */
-        r.pushback.refused = w->site_failures > 0;
     return r;
 }
 

@@ -269,6 +269,7 @@ static void ev_want(struct run *r)
                           .wants = (uint32_t)num_or(r, "wants", 0),
                           .acked_seq = flag(r, "ack") ? *last_seq(r, holder, dest) : flag(r, "old"),
                           .ok = (uint32_t)num_or(r, "ok", 0), .site_failures = (uint32_t)num_or(r, "failures", 0)};
+    w.accepted = w.open;
     sched_gate_request(r->gate, r->now, holder, num_or(r, "boot", 1), (uint32_t)num_or(r, "epoch", sched_gate_epoch(r->gate)),
                  ++r->t_seq, flag(r, "full"), &w, flag(r, "nothing") ? 0 : 1);
 }

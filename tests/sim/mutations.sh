@@ -166,12 +166,10 @@ change "any body of the same length is a twin" scheduler/storage/store/stage.c '
 change "the shorter queue gets all large mail" ingress/cluster/pick.c 'b - a > MESSAGES + a / PART' 'MESSAGES + PART > 0' unit_ingress_test_pick
 change "further shards are listed with the homes" scheduler/bus/bus_shards.c 'h->n_shards = b->n_homes;' 'h->n_shards = b->n_homes + 1;' \
     unit_scheduler_test_bus_server
-change "further shards use older deliverers" scheduler/bus/bus_shards.c 'shard >= b->n_homes && is_old(l)' 'shard >= WIRE_SHARDS_MAX && b != NULL' \
-    unit_scheduler_test_bus_server
 change "keys stay with the homes" common/wire/key_owners.c 'owner = shard;' '' sim_keys
 change "the former owner of a key is not asked" common/wire/key_owners.c 'moving ? owner_in' 'moving && hash == 0 ? owner_in' sim_keys
 change "a move of keys ends before all shards know of it" scheduler/member/key_moves.c 'revision < k->since' 'revision == 0' sim_keys
-change "a shard disowns a key that it still takes" scheduler/shard/mail/shard_elsewhere.c 'return may_take ||' 'return (may_take && s == NULL) ||' sim_keys
+change "a shard disowns a key that it still takes" scheduler/shard/mail/shard_elsewhere.c 'return may_take ?' 'return may_take && s == NULL ?' sim_keys
 change "a key is taken from an outdated ingress" scheduler/shard/mail/shard_elsewhere.c 'it->owners_since == owners_of(s)->since' 'true' sim_keys
 change "tokens are not looked up" scheduler/storage/queue/apply/fsm_enqueue.c 'token ? pr_dedup_find(&f->dedup, &e->token) : NULL' 'NULL'
 first=7 change "jobs leave before their ISSUE is committed" scheduler/shard/mail/shard_jobs.c \
@@ -183,6 +181,22 @@ change "a result that was partly delivered counts as none" scheduler/shard/mail/
     sim_cluster --stories --story killed-deliverer --seeds 5
 change "a lease that could not be released is forgotten" scheduler/shard/mail/shard_repeat.c '.failed = failed}' '.failed = false ? failed : NULL}' \
     sim_cluster --stories --story full-log --seeds 5
+change "a deliverer does not wait for the answer to its goodbye" deliverer/shell/worker.c 'c.connections > 0 || !dlv_lane_may_leave(w->lane)' \
+    'c.connections > 0' sim_cluster --stops --seeds 40
+change "a deliverer leaves while its shard has no leader" deliverer/core/lane.c \
+    '(s->led || s->n_accounts > 0 || !pr_list_empty(&s->jobs))' 's->led' sim_cluster --stops --seeds 40
+change "a deliverer leaves with its slots" deliverer/core/lane.c 'return !dlv_gates_have_lent(l);' 'return true;' \
+    sim_cluster --stops --seeds 40
+change "a goodbye is answered before the releases are committed" scheduler/shard/mail/shard_results.c \
+    'sched_shard_entries_ended(s) >= g->entries' 'true' sim_cluster --stops --seeds 40
+change "a new gate waits for a deliverer that has said goodbye" scheduler/shard/limits/shard_members.c \
+    'goodbye ? HEARD_GOODBYE' 'goodbye && s == NULL ? HEARD_GOODBYE' sim_cluster --stops --seeds 40
+change "a job is sent after the goodbye" scheduler/core/issue.c ' || l->leaving' '' \
+    scenario_scheduler "$root/tests/scenario/scheduler/goodbye.scn"
+change "a slot ends before its job has come" scheduler/core/dest.c 'd->backlog == 0 && d->issuing > 0' 'd == NULL' \
+    sim_cluster --slow-volumes --seeds 12
+change "credit outlasts its slot" deliverer/core/credit.c 'revoked = a->dest->slots == 0' 'revoked = l == NULL' \
+    sim_cluster --slow-volumes --seeds 80
 change "members of the gate overwrite each other" scheduler/shard/limits/shard_members.c \
     'holder_of(l)) == HEARD_INVENTORY)' 'holder_of(l)) == HEARD_INVENTORY && out->len == 0 && n == 0)' \
     sim_cluster --stories --story silent-deliverer --seeds 5
@@ -229,7 +243,7 @@ change "the loans of a silent shard end too soon" scheduler/core/quota_keeper.c 
 change "a lost deliverer keeps its tickets for the hold time" scheduler/core/lane.c 'sched_quota_lane_lost(s, l);' '' sim_quotas
 change "a ticket is used at any time" scheduler/core/quota_session.c ': s->now.mono, it->use_ms);' ': s->now.mono, 100 * QUOTA_USE_MS);' unit_scheduler_test_sched_quota
 change "bulk uses the reserve of a quota" scheduler/core/quota_budget.c 'a->budget.amount - reserve;' 'a->budget.amount - reserve * 0;' sim_quotas
-change "tickets are lent before their bounds are stored" scheduler/core/quota_account.c '!sched_loan_cover(l, 1) && k->records' '!sched_loan_cover(l, 1) && !k->records' unit_scheduler_test_quota
+change "tickets are lent before their bounds are stored" scheduler/core/quota_account.c 'if (!sched_loan_cover(l, 1))' 'if (!sched_loan_cover(l, 1) && k == NULL)' unit_scheduler_test_quota
 change "a silent shard holds up a rate" scheduler/core/quota_keeper.h 'l->of->silent ? 0 : ' '' unit_scheduler_test_quota
 change "bulk keeps the tickets that a login code waits for" scheduler/core/quota_account.c 'l->recalled = true;' '' unit_scheduler_test_quota
 change "a shard that hears no keeper goes on asking" scheduler/core/quota_session.c 'x->deaf = x->list = true;' 'x->deaf = false;' unit_scheduler_test_sched_quota
@@ -247,7 +261,6 @@ change "one customer's block stops the site" deliverer/core/results/judgement.c 
 change "a block by all customers does not stop the source" deliverer/core/results/judgement.c 'by_domain ? a->domains : 1' 'by_domain ? 99 : 1' sim_cluster --bystander --trouble source
 change "the cause of a back-off renews it" deliverer/core/results/judgement.c 'q->needed + is_old' 'q->needed + (is_old && false)' unit_deliverer_test_record
 change "retries of stray refusals make a streak" deliverer/core/results/streak.c 'x->repeats_ms > 0' 'false' unit_deliverer_test_streak
-change "homes close while an old lane is connected" scheduler/member/shard_count.c '(sched_plan_has_old_lanes(p))' '(false)' unit_scheduler_test_shard_count
 change "a shard closes before another has opened" scheduler/member/shard_count.c 'r->revision >= p->c.places[shard].life_since' 'r->revision > 0' unit_scheduler_test_shard_count
 change "a shard is sealed while bounces need its log" scheduler/shard/cluster/shard_life.c '!may_have_origins(s) &&' '(may_have_origins(s) || true) &&' unit_scheduler_test_shard_life
 
@@ -319,7 +332,7 @@ month "the expected time ignores a warm-up" wrong-time scheduler/api/wait/estima
     'b->pool == NULL || !pr_tree_flag' 'true || !pr_tree_flag'
 month "the warm-up follows the date" burst scheduler/core/warmup_volume.c \
     'step += !before->bad && accepted >= sched_warmup_needed(amount);' 'step += r->day - before->day;'
-month "an application has its own suppression list" after-unsubscribe common/conf/suppression.c 'own->n + 1 : 0' '0 : 0'
+month "an application has its own suppression list" after-unsubscribe common/conf/suppression.c 'own->n + 1}' '0}'
 month "a transactional credential never sends list mail" after-unsubscribe ingress/core/list_mail.c \
     'if (m->class_named)' 'if (m->class_named || m->class_ == MAIL_CLASS_TRANSACTIONAL)'
 month "an opt-out stops mail without a class" dropped common/mail/suppression.c \

@@ -513,7 +513,6 @@ static void keeper_start(struct world *w, uint32_t shard)
     *k = (struct keeper){.world = w, .shard = shard, .at = shard};
     w->keepers[shard] = k;
     k->core = sched_quota_keeper_new(shard, ++w->epochs[shard], has_further(w) ? 0 : SHARDS, now_of(w).mono, &actions, k);
-    sched_quota_keeper_record(k->core);
     read_rows(w, k);
 }
 

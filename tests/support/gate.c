@@ -11,7 +11,8 @@ void sched_gate_check_invariants(const struct gate *g)
         if (p == NULL)
             continue;
         pr_assert(p->control.window.size >= 1 && p->control.window.size <= p->limit.connections);
-        pr_assert(p->n_entries > 0 || p->state != GATE_NORMAL || p->resting > 0 || p->learned != NULL);
+        pr_assert(p->n_entries > 0 || p->state != GATE_NORMAL || p->resting > 0 || p->learned != NULL ||
+                  pr_timer_armed(&p->timer));
         pr_list_foreach (it, tmp, (struct pr_list *)(uintptr_t)&p->entries) {
             const struct entry *e = pr_list_entry(it, struct entry, of_path);
             pr_assert(e->path == p && e->charged >= e->slots && e->rate_charged >= e->rate);

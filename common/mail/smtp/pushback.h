@@ -45,12 +45,6 @@ struct mail_pushback {
     uint32_t answered; /* new messages that were deferred only because of their recipients, as by greylisting */
 };
 
-/* How many of a lane's connections the host has accepted at the same time. Older deliverers do not tell. */
-struct mail_accepted {
-    bool known;
-    uint32_t n;
-};
-
 /* The time for a message on a logarithmic scale, so that a few very slow ones hardly move a mean. Differences between
  * shorter times than MAIL_DELAY_LEAST_MS say more about our own load than about the host. */
 enum { MAIL_DELAY_DOUBLE = 256, MAIL_DELAY_LEAST_MS = 100 };

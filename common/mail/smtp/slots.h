@@ -20,7 +20,7 @@ struct gate_want {
     bool urgent;                /* transactional mail waits */
     enum mail_reach reach;
     uint32_t openings; /* connections that wait for a turn of the connection rate */
-    struct mail_accepted accepted;
+    uint32_t accepted; /* connections that the host has accepted at the same time */
     struct mail_pushback pushback;
 };
 

@@ -167,7 +167,6 @@ static void ask_came(struct shard *s, struct way from, const struct quota_ask *a
     struct quota_keeper *k = sched_shard_keeper(s);
     if (!keeper_may_lend(s)) /* the shard asks again */
         return;
-    sched_quota_keeper_record(k);
     q->asker = &from;
     if (sched_quota_keeper_ask(k, sched_shard_now(s), ask)) {
         q->known_borrower[ask->shard] = true;

@@ -69,7 +69,7 @@ static void request(struct fuzz *f, const uint8_t *e)
     struct gate_want w = {.destination = pr_slice(names[p], 1), .pool = PR_SLICE_LIT("p"), .open = e[2] % 16,
                           .wants = e[2] == 255 ? UINT32_MAX : e[2], .acked_seq = e[3] & 1 ? f->seqs[holder - 1][p] : e[3],
                           .ok = e[3] & 2 ? e[2] : 0, .site_failures = e[3] & 4 ? e[2] : 0,
-                          .last_error = PR_SLICE_LIT("refused")};
+                          .last_error = PR_SLICE_LIT("refused"), .accepted = e[2] % 16, .pushback.refused = (e[3] & 6) == 6};
     if (e[3] == 254)
         w.ok = w.site_failures = UINT32_MAX;
     sched_gate_request(f->gate, f->now, holder, e[3] & 8 ? 2 : 1, e[3] & 16 ? 4 : sched_gate_epoch(f->gate), ++f->t_seq, e[3] & 32, &w,

@@ -226,6 +226,7 @@ static void gate_ask(struct world *w, struct lane *l)
         wants[i] = (struct gate_want){.destination = dest_name(w, i), .pool = PR_SLICE_LIT("p"),
                                       .open = w->mutation == MUT_ACK_EARLY && open > d->slots ? d->slots : open,
                                       .wants = d->backlog + in_hand(l, i) + open, .acked_seq = d->acked_seq};
+        wants[i].accepted = wants[i].open;
         if (d->told_seq == 0 && (d->ok > 0 || d->failures > 0)) {
             d->told_seq = l->t_seq;
             wants[i].ok = d->told_ok = d->ok;

@@ -331,7 +331,7 @@ static void test_successes_are_told_at_once_while_slots_grow(void **state)
         turn(&w);
         assert_true(asks_soon(&w));
         ask_gate(&w);
-        assert_int_equal(w.wants[0].accepted.n, slots);
+        assert_int_equal(w.wants[0].accepted, slots);
         grant(&w, slots);
         assert_false(asks_soon(&w));
         for (uint32_t i = 0; i < slots; i++)

@@ -75,6 +75,7 @@ static void ask(struct fixture *f, uint64_t holder, uint32_t wants)
     struct lease *used = &f->used[holder - 1];
     struct gate_want w = {.destination = PR_SLICE_LIT("a"), .pool = PR_SLICE_LIT("p"), .open = f->open[holder - 1],
                           .wants = wants, .acked_seq = f->open[holder - 1] <= used->slots ? used->seq : 0};
+    w.accepted = w.open;
     sched_gate_request(f->gate, f->now, holder, 1, 3, ++f->t_seq, true, &w, 1);
     sched_gate_check_invariants(f->gate);
 }

@@ -112,7 +112,7 @@ static void later(struct fixture *f, uint64_t ms)
 static void ask(struct fixture *f, uint64_t holder, const char *name, const char *pool, uint32_t open, uint32_t wants)
 {
     struct gate_want w = {.destination = pr_slice_str(name), .pool = pr_slice_str(pool), .open = open, .wants = wants,
-                          .acked_seq = f->seq[holder]};
+                          .acked_seq = f->seq[holder], .accepted = open};
     sched_gate_request(f->gate, f->now, holder, BOOT, f->epoch, ++f->t_seq, false, &w, 1);
     sched_gate_check_invariants(f->gate);
 }

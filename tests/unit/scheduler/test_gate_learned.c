@@ -95,7 +95,7 @@ static struct gate_path_info send_to(struct fixture *f, const char *name, uint32
             .wants = 1000,
             .acked_seq = f->seq,
             .ok = 2 * n,
-            .accepted = {true, n},
+            .accepted = n,
             .last_error = pr_slice_str(f->slots > n ? "421 no more" : ""),
             .pushback = {.refused = f->slots - n, .timed = 2 * n, .delays = 2 * n * pr_mail_delay(ms)}};
         f->refusals += w.pushback.refused;
@@ -438,9 +438,9 @@ static unsigned send_from_two(struct fixture *f, uint32_t host_limit, uint32_t l
         for (size_t i = 0; i < PR_ARRAY_LEN(pools); i++) {
             const struct path *p = sched_path_find(f->gate, PR_SLICE_LIT("b"), pr_slice_str(pools[i]));
             uint32_t size = p == NULL ? 0 : p->control.window.size, n = PR_MIN(size, host_limit);
-            const struct gate_want w = {PR_SLICE_LIT("b"),     pr_slice_str(pools[i]),      .open = n,
-                                        .wants = 1000,         .acked_seq = f->seq,         .ok = 2 * n,
-                                        .accepted = {true, n}, .pushback.refused = size - n};
+            const struct gate_want w = {PR_SLICE_LIT("b"), pr_slice_str(pools[i]),      .open = n,
+                                        .wants = 1000,     .acked_seq = f->seq,         .ok = 2 * n,
+                                        .accepted = n,     .pushback.refused = size - n};
             tried[i] = tried[i] || size > level;
             sched_gate_request(f->gate, f->now, 1, 1, f->epoch, ++f->t_seq, false, &w, 1);
         }

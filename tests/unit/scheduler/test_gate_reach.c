@@ -135,10 +135,10 @@ static void test_a_refusal_without_a_reply_is_soon_tried_again(void **state)
         struct bench b;
         begin(&b, B);
         wants(&b, A, 100, MAIL_REACH_FINE);
-        struct gate_want w = {.open = 4, .wants = 100, .ok = 100, .accepted = {true, 4}};
+        struct gate_want w = {.open = 4, .wants = 100, .ok = 100, .accepted = 4};
         b.now.mono.ms += 4000;
         report(&b, A, w);
-        w.open = w.accepted.n = 3;
+        w.open = w.accepted = 3;
         struct gate_want refusal = w;
         refusal.destination = pr_slice_str(b.destination);
         refusal.pushback.refused = 1;
@@ -241,7 +241,7 @@ static void test_a_connected_rival_goes_first_before_it_has_delivered(void **sta
     begin(&b, B);
     b.pool[A] = "of-a";
     b.pool[B] = "of-b";
-    report(&b, B, (struct gate_want){.wants = 1, .open = 1});
+    report(&b, B, (struct gate_want){.wants = 1, .open = 1, .accepted = 1});
     wants(&b, A, 100, MAIL_REACH_FAILING);
     assert_int_equal(b.given[A].standing, MAIL_STANDING_OUTDONE);
     wants(&b, B, 1, MAIL_REACH_FAILING);
@@ -263,7 +263,7 @@ static void test_a_suspension_ends_when_the_fault_turns_out_to_be_ours(void **st
 
 static void delivers_on(struct bench *b, enum holder h, uint32_t connections)
 {
-    const struct gate_want w = {.wants = 100, .open = connections, .ok = 20, .accepted = {true, connections}};
+    const struct gate_want w = {.wants = 100, .open = connections, .ok = 20, .accepted = connections};
     report(b, h, w);
 }
 
@@ -276,7 +276,7 @@ static void test_a_limit_ends_when_others_exceed_it_beside_a_failing_deliverer(v
     wants(&b, A, 100, MAIL_REACH_FINE);
     b.now.mono.ms += 4000;
     delivers_on(&b, A, 4);
-    report(&b, A, (struct gate_want){.wants = 100, .open = 2, .accepted = {true, 2}, .pushback.refused = 1});
+    report(&b, A, (struct gate_want){.wants = 100, .open = 2, .accepted = 2, .pushback.refused = 1});
     wants(&b, A, 0, MAIL_REACH_FINE);
     wants(&b, B, 100, MAIL_REACH_FINE);
     assert_int_equal(b.given[B].slots, 2);

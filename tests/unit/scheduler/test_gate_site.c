@@ -80,7 +80,7 @@ static void ask(struct fixture *f, size_t lane, const uint32_t *wants)
         const struct lease *used = &f->used[lane][s];
         w[s] = (struct gate_want){.destination = PR_SLICE_LIT("a"), .pool = pr_slice_str(names[s]), .open = f->open[lane][s],
                                   .wants = wants[s], .acked_seq = f->open[lane][s] <= used->slots ? used->seq : 0,
-                                  .urgent = f->urgent[s]};
+                                  .urgent = f->urgent[s], .accepted = f->open[lane][s]};
     }
     sched_gate_request(f->gate, f->now, lane + 1, 1, 3, ++f->t_seq, true, w, SOURCES);
     sched_gate_check_invariants(f->gate);
@@ -149,7 +149,7 @@ static void test_a_late_source_is_told_from_a_blocked_one(void **state)
                 const struct lease has = f->given[0][s];
                 open[s] = s == 1 && blocked ? 0 : PR_MIN(has.slots, 4 - open[1 - s]);
                 const struct gate_want w = {.destination = PR_SLICE_LIT("a"), .pool = pr_slice_str(names[s]), .open = open[s], .wants = 1000,
-                                            .acked_seq = has.seq, .ok = open[s], .accepted = {true, open[s]},
+                                            .acked_seq = has.seq, .ok = open[s], .accepted = open[s],
                                             .site_failures = open[s] == 0 ? has.slots : 0, .pushback.refused = open[s] == 0 ? 0 : has.slots - open[s]};
                 sched_gate_request(f->gate, f->now, 1, 1, 3, ++f->t_seq, false, &w, 1);
                 sched_gate_check_invariants(f->gate);
@@ -182,7 +182,7 @@ static struct narrow_host send_to(struct narrow_host h)
             bool blocked = s == SOURCES - 1 && second < h.blocks_last_s;
             open[s] = blocked ? 0 : PR_MIN(has.slots, h.connections - open[(s + 1) % SOURCES] - open[(s + 2) % SOURCES]);
             const struct gate_want w = {.destination = PR_SLICE_LIT("a"), .pool = pr_slice_str(names[s]), .open = open[s], .wants = 1000,
-                                        .acked_seq = has.seq, .ok = open[s], .accepted = {true, open[s]},
+                                        .acked_seq = has.seq, .ok = open[s], .accepted = open[s],
                                         .site_failures = has.slots - open[s], .last_error = PR_SLICE_LIT("421 busy")};
             sched_gate_request(f->gate, f->now, 1, 1, 3, ++f->t_seq, false, &w, 1);
             h.sent[s] += open[s];

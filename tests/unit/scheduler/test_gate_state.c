@@ -74,6 +74,7 @@ static struct gate_path_info report(struct fixture *f, uint32_t ok, uint32_t fai
     struct gate_path_info info;
     struct gate_want w = {.destination = PR_SLICE_LIT("a"), .pool = PR_SLICE_LIT("p"), .open = f->slots, .wants = 1000,
                           .acked_seq = f->seq, .ok = ok, .site_failures = failures,
+                          .accepted = f->slots, .pushback.refused = ok > 0 && failures > 0,
                           .last_error = pr_slice_str(failures > 0 ? f->error : ""), .urgent = f->urgent};
     sched_gate_request(f->gate, f->now, 1, 1, 1, ++f->t_seq, true, &w, 1);
     sched_gate_check_invariants(f->gate);

@@ -131,7 +131,6 @@ static struct rig *rig_new(struct sched_quota limit, const struct quota_spent *r
     r->now = (struct pr_now){{1000}, {DAY * warmup_day_ms + NOON_MS}};
     r->limit = limit;
     r->keeper = sched_quota_keeper_new(0, 1, SHARDS, r->now.mono, &actions, r);
-    sched_quota_keeper_record(r->keeper);
     if (row != NULL)
         sched_quota_keeper_spent(r->keeper, row);
     for (uint32_t s = 0; s < listed; s++)
@@ -247,7 +246,7 @@ static void test_stored_rows_count(void **unused)
     rig_free(r);
     row.warmup = &record;
     r = rig_new(by_calendar, &row, 1);
-    assert_int_equal(use_up(r, MAIL_CLASS_NORMAL), 1);
+    assert_int_equal(use_up(r, MAIL_CLASS_TRANSACTIONAL), 1);
     assert_int_equal(r->record.lent, 3);
     rig_free(r);
 }
@@ -283,18 +282,18 @@ static void test_a_complaint_repeats_the_day(void **unused)
     const struct quota_ask_item item = {.name = PR_SLICE_LIT("q")};
     struct rig *r = rig_new(by_calendar, NULL, 1);
     (void)unused;
-    assert_int_equal(use_up(r, MAIL_CLASS_BULK), 3);
+    assert_int_equal(use_up(r, MAIL_CLASS_TRANSACTIONAL), 3);
     (void)sched_quota_keeper_ask(r->keeper, r->now,
                                  &(struct quota_ask){.items = &item, .n = 1, .complaint = PR_SLICE_LIT("421 no")});
     pass(r, 0);
     assert_string_equal(r->record.why, "421 no");
     assert_int_equal(r->record.lent, 3);
     for (unsigned day = 0; day < 2; day++) {
-        assert_int_equal(state(r, 0, MAIL_CLASS_BULK, (struct quota_ask_item){0}), 0);
+        assert_int_equal(state(r, 0, MAIL_CLASS_TRANSACTIONAL, (struct quota_ask_item){0}), 0);
         r->now.wall.ms += warmup_day_ms;
         pass(r, 10000);
-        assert_false(r->got[0][MAIL_CLASS_BULK].empty); /* it is told without asking */
-        assert_int_equal(use_up(r, MAIL_CLASS_BULK), days[day]);
+        assert_false(r->got[0][MAIL_CLASS_TRANSACTIONAL].empty); /* it is told without asking */
+        assert_int_equal(use_up(r, MAIL_CLASS_TRANSACTIONAL), days[day]);
     }
     rig_free(r);
 }
@@ -304,13 +303,13 @@ static void test_a_keeper_that_reloads_last_lends_nothing_before(void **unused)
     struct rig *r = rig_new(by_calendar, NULL, 1);
     (void)unused;
     source_is_unknown = true;
-    assert_int_equal(state(r, 0, MAIL_CLASS_BULK, (struct quota_ask_item){.want = 1}), 0);
-    assert_int_equal(state(r, 0, MAIL_CLASS_BULK, (struct quota_ask_item){0}), 0);
+    assert_int_equal(state(r, 0, MAIL_CLASS_TRANSACTIONAL, (struct quota_ask_item){.want = 1}), 0);
+    assert_int_equal(state(r, 0, MAIL_CLASS_TRANSACTIONAL, (struct quota_ask_item){0}), 0);
     source_is_unknown = false;
     sched_quota_keeper_look(r->keeper, r->now);
     pass(r, 1000);
-    assert_false(r->got[0][MAIL_CLASS_BULK].empty);
-    assert_int_equal(use_up(r, MAIL_CLASS_BULK), days[0]);
+    assert_false(r->got[0][MAIL_CLASS_TRANSACTIONAL].empty);
+    assert_int_equal(use_up(r, MAIL_CLASS_TRANSACTIONAL), days[0]);
     rig_free(r);
 }
 
@@ -407,9 +406,9 @@ static void test_a_small_budget_stores_accepted_mail_at_once(void **unused)
 {
     (void)unused;
     struct rig *r = rig_new(by_calendar, NULL, 1);
-    assert_int_equal(use_up(r, MAIL_CLASS_BULK), 3);
-    (void)state(r, 0, MAIL_CLASS_BULK, (struct quota_ask_item){.accepted = 2});
-    assert_int_equal(r->record.accepted[MAIL_CLASS_BULK], 2);
+    assert_int_equal(use_up(r, MAIL_CLASS_TRANSACTIONAL), 3);
+    (void)state(r, 0, MAIL_CLASS_TRANSACTIONAL, (struct quota_ask_item){.accepted = 2});
+    assert_int_equal(r->record.accepted[MAIL_CLASS_TRANSACTIONAL], 2);
     rig_free(r);
 }
 

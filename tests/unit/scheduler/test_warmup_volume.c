@@ -13,7 +13,7 @@
 
 enum { FIRST = 1000, HOUR_MS = 3600 * 1000, SEEDS = 200 };
 static const unsigned days[] = {50, 75, 110, 170, 250, 380, 570};
-static const struct quota_calendar calendar = {days, PR_ARRAY_LEN(days), FIRST, .by_volume = true, .by_volume_day = 1};
+static const struct quota_calendar calendar = {days, PR_ARRAY_LEN(days), FIRST, .by_volume_day = 1};
 
 static pr_wall at(uint64_t day, uint64_t hour) { return (pr_wall){(FIRST + day) * warmup_day_ms + hour * HOUR_MS}; }
 

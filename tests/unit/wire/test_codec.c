@@ -216,12 +216,12 @@ static void test_session_and_gate(void **state)
 
     struct gate_group group = {"tenant shop", 1, 2, 3, 4};
     struct gate_want want = {PR_SLICE_LIT("d"), PR_SLICE_LIT("p"), 3, 20, 11, 5, 1, PR_SLICE_LIT("refused"), 90000, true, true, MAIL_REACH_PROBING, 2,
-                                  {true, 0}, {1, 2, 3, 4, 5, 6, 7, 8, 9, true, {&group, 1}, 10}};
+                                  3, {1, 2, 3, 4, 5, 6, 7, 8, 9, true, {&group, 1}, 10}};
     in = (struct wire_msg){.type = WIRE_GATE_REQ, .gate_req = {11, 1ULL << 40, 6, true, &want, 1}};
     assert_int_equal(round_trip(&w, &in, &out), 0);
     assert_int_equal(out.gate_req.shard, 11);
     assert_int_equal(out.gate_req.items[0].reach, MAIL_REACH_PROBING);
-    assert_true(out.gate_req.items[0].accepted.known && out.gate_req.items[0].accepted.n == 0);
+    assert_int_equal(out.gate_req.items[0].accepted, 3);
     assert_memory_equal(&out.gate_req.items[0].pushback, &want.pushback, offsetof(struct mail_pushback, busy) + sizeof(bool));
     assert_memory_equal(out.gate_req.items[0].pushback.groups.items, &group, sizeof group);
     assert_int_equal(out.gate_req.gate_epoch, 1ULL << 40);
