@@ -73,7 +73,7 @@ static void write_one(void *data, const struct budget *b)
     if (!over)
         pr_json(out, J_UINT("accepted", sched_warmup_accepted(r)),
                 J_UINT("reserve", sched_warmup_reserve(r, &b->plan, MAIL_CLASS_BULK, pr_clock_now().wall)),
-                J_IF(b->plan.by_volume, J_UINT("needed", sched_warmup_needed(b->allowed))));
+                J_IF(!b->plan.cap, J_UINT("needed", sched_warmup_needed(b->allowed))));
     if (b->plan.cap) {
         pr_json(out, J_BOOL("cap", true), J_CLOSE_OBJECT);
         return;
