@@ -49,6 +49,7 @@ def test_links():
 
 SOURCE = re.compile(r".*[\w*]\.(c|h|inc|proto|py|sh|cmake|scn|js|md)")
 NOT_IN_THE_TREE = {"Chart.js", "Node.js", "libjs-chart.js", "mailgun.js", "sysexits.h", "tests/bench/results.jsonl"}  # a header of libc; written by the benchmark
+NOT_IN_THE_TREE |= {"make-keys.sh"}  # the changelog has the step for its Secrets
 
 
 def alternatives(name):
@@ -156,6 +157,11 @@ def test_commands_of_messages_exist():
     assert not wrong and len(seen) > 40
 
 
+RETIRED = re.findall(r'^    "([\w.]+)",$', read(f"{ROOT}/common/conf/schema/retired.c"), re.M)
+# Without their section, unless they are plain words or a present setting has that key.
+RETIRED_KEYS = {key for key in (name.rpartition(".")[2] for name in RETIRED) if "_" in key} - {"null_sender"}
+
+
 def test_settings_exist():
     """What looks like a setting is one."""
     known = set()
@@ -169,15 +175,11 @@ def test_settings_exist():
 
     walk(json.loads(read(f"{ROOT}/deploy/examples/postrider.schema.json")), "")
     roots = {k for k in known if "." not in k}
+    known |= set(RETIRED)  # test_pages_describe_the_present says where these may appear
     wrong = [(page, text) for page in PAGES if not page.endswith("kubernetes.md") for text in (re.sub(r":( .*)?$", "", t) for t in said(page))
              if re.fullmatch(r"[a-z_]+(\[\])?(\.[a-z0-9_]+(\[\])?)+", text) and re.match("[a-z_]+", text)[0] in roots
              and text.replace("[]", "") not in known and not text.endswith((".c", ".h", ".proto", ".py", ".yaml"))]
     assert not wrong
-
-
-RETIRED = re.findall(r'^    "([\w.]+)",$', read(f"{ROOT}/common/conf/schema/retired.c"), re.M)
-# Without their section, unless they are plain words or a present setting has that key.
-RETIRED_KEYS = {key for key in (name.rpartition(".")[2] for name in RETIRED) if "_" in key} - {"null_sender"}
 
 
 def history_in(text):

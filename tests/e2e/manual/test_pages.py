@@ -131,7 +131,7 @@ def database():
 
 
 def test_databases(box, database):
-    mailboxes = box.new_sink(path=box.dir + "/lmtp", lmtp=True)
+    mailboxes = box.new_sink(path=box.open_dir + "/lmtp", lmtp=True)
     page = Page("databases.md", box, {"db1.example.com": f'"127.0.0.1:{free_port()}"', "db2.example.com": f'"127.0.0.1:{database.port}"',
                                       "/run/dovecot/lmtp": mailboxes.path})
     write(box, "database.password", "words\n")
