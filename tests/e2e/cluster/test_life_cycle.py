@@ -252,7 +252,8 @@ def test_what_0_3_0_has_left(box):
 def test_an_upgrade_deletes_nothing_that_a_deletion_has_kept(box):
     def kept():
         listed = [e["address"] for e in api.list("suppressions", tenant="gone")]
-        return [m["id"] for m in box.messages(tenant="gone")], listed, len(api.do("GET", "log", tenant="gone")["events"])
+        events = api.do("GET", "log", tenant="gone")["events"]
+        return [m["id"] for m in box.messages(tenant="gone")], listed, len(events)
 
     api = Customers(box)
     with earlier_release(box, {"customers": {"purge_deleted": "never"}}):

@@ -21,7 +21,10 @@ from harness.receivers import SECRET, Webhook
 from harness.smtp import mail
 from harness.wait import wait_until
 
-pytestmark = [pytest.mark.advances_clock, pytest.mark.skipif(not OLD, reason="POSTRIDER_OLD_BIN names no earlier version")]
+pytestmark = [
+    pytest.mark.advances_clock,
+    pytest.mark.skipif(not OLD, reason="POSTRIDER_OLD_BIN names no earlier version"),
+]
 WAITING, READER, LISTED = (f"{name}.private@dest.example" for name in ("later", "reader", "listed"))
 READS = [
     "v1/events?after=0",

@@ -84,7 +84,9 @@ def test_a_submitted_recipient_counts_once_at_its_provider(box):
 def test_a_late_report_counts_once_on_the_day_of_its_mail(box):
     now = int(time.time())
     for ago in (5, 5, 3):
-        path = return_path(days_ago=ago, domain="bounces.src.example", message=(now - ago * DAY) * 1000 << 22)  # an id begins with its time
+        path = return_path(
+            days_ago=ago, domain="bounces.src.example", message=(now - ago * DAY) * 1000 << 22
+        )  # an id begins with its time
         box.submit(path, status("old@dest.example", "failed", "5.1.6"), sender="", source=STRANGER)
 
     def counted():

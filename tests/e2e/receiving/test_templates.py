@@ -11,7 +11,6 @@ import pytest
 from harness import handlebars
 from harness.box import SEED, Box
 from harness.cli import Cli
-from harness.customers import Customers
 from harness.hosted import SENDER, Hosted, body_of, parsed
 from harness.inject import Api, new_token
 from harness.wait import wait_until
