@@ -131,7 +131,7 @@ def test_pods_roll_forward_and_back(tmp_path, secret):
         r.send()
 
         def reloads():
-            return [len(pod.log.events("config_reloaded")) for pod in r.pods.values()]
+            return [pod.log.text().count("config_reloaded") for pod in r.pods.values()]
 
         def roll(chart, image, new_values):
             before, r.chart, r.image = reloads(), chart, image
