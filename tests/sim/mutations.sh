@@ -186,7 +186,7 @@ change "a deliverer does not wait for the answer to its goodbye" deliverer/shell
 change "a deliverer leaves while its shard has no leader" deliverer/core/lane.c \
     '(s->led || s->n_accounts > 0 || !pr_list_empty(&s->jobs))' 's->led' sim_cluster --stops --seeds 40
 change "a deliverer leaves with its slots" deliverer/core/lane.c 'return !dlv_gates_have_lent(l);' 'return true;' \
-    sim_cluster --stops --seeds 40
+    unit_deliverer_test_lane_gate
 change "a goodbye is answered before the releases are committed" scheduler/shard/mail/shard_results.c \
     'sched_shard_entries_ended(s) >= g->entries' 'true' sim_cluster --stops --seeds 40
 change "a new gate waits for a deliverer that has said goodbye" scheduler/shard/limits/shard_members.c \

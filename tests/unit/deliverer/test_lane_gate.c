@@ -31,6 +31,24 @@ static void test_deadline_counts_from_sending(void **state)
     world_end(&w);
 }
 
+static void test_a_lane_leaves_when_the_gate_has_its_slots(void **state)
+{
+    struct world w;
+    (void)state;
+    world_open(&w, 2);
+    dlv_lane_drain(w.lane);
+    turn(&w);
+    dlv_lane_released(w.lane, 0, 5);
+    assert_false(dlv_lane_may_leave(w.lane));
+    ask_gate(&w);
+    grant(&w, 0);
+    assert_false(dlv_lane_may_leave(w.lane));
+    assert_true(dlv_lane_gate_due(w.lane, 0, pr_mono_add(w.now, GATE_GAP_MS)));
+    renew(&w);
+    assert_true(dlv_lane_may_leave(w.lane));
+    world_end(&w);
+}
+
 static void test_end_of_the_lease(void **state)
 {
     struct world w;
@@ -621,6 +639,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_deadline_counts_from_sending),
+        cmocka_unit_test(test_a_lane_leaves_when_the_gate_has_its_slots),
         cmocka_unit_test(test_end_of_the_lease),
         cmocka_unit_test(test_shrink_is_acknowledged_when_it_is_true),
         cmocka_unit_test(test_old_grants_are_ignored),
