@@ -8,6 +8,8 @@ from .box import ROOT
 BLOCK = re.compile(r"^( *)```(\w*)\n(.*?)^ *```", re.M | re.S)
 PAGES = {**{os.path.basename(p): p for p in sorted(glob.glob(f"{ROOT}/docs/**/*.md", recursive=True))}, "../README.md": f"{ROOT}/README.md",
          **{page: f"{ROOT}/docs/{page}" for page in ("README.md", "service/README.md")}}
+with open(f"{ROOT}/common/conf/schema/retired.c", encoding="utf-8") as table:
+    RETIRED = re.findall(r'^    "([\w.]+)",$', table.read(), re.M)
 
 
 def text_of(page):

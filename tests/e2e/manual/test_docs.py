@@ -7,7 +7,8 @@ import os
 import re
 import subprocess
 
-from harness.box import ROOT, VERSION, program
+from harness.box import ROOT, program
+from harness.manual import RETIRED
 
 DOCS = f"{ROOT}/docs"
 
@@ -157,11 +158,6 @@ def test_commands_of_messages_exist():
     assert not wrong and len(seen) > 40
 
 
-RETIRED = re.findall(r'^    "([\w.]+)",$', read(f"{ROOT}/common/conf/schema/retired.c"), re.M)
-# Without their section, unless they are plain words or a present setting has that key.
-RETIRED_KEYS = {key for key in (name.rpartition(".")[2] for name in RETIRED) if "_" in key} - {"null_sender"}
-
-
 def test_settings_exist():
     """What looks like a setting is one."""
     known = set()
@@ -175,29 +171,8 @@ def test_settings_exist():
 
     walk(json.loads(read(f"{ROOT}/deploy/examples/postrider.schema.json")), "")
     roots = {k for k in known if "." not in k}
-    known |= set(RETIRED)  # test_pages_describe_the_present says where these may appear
+    known |= set(RETIRED)  # test_present.py says where these may appear
     wrong = [(page, text) for page in PAGES if not page.endswith("kubernetes.md") for text in (re.sub(r":( .*)?$", "", t) for t in said(page))
              if re.fullmatch(r"[a-z_]+(\[\])?(\.[a-z0-9_]+(\[\])?)+", text) and re.match("[a-z_]+", text)[0] in roots
              and text.replace("[]", "") not in known and not text.endswith((".c", ".h", ".proto", ".py", ".yaml"))]
     assert not wrong
-
-
-def history_in(text):
-    """The earlier releases and retired settings that a text names. A measurement may name its build, with the commit."""
-    text = re.sub(r"Postrider [\d.]+ \([0-9a-f]+\)", "", text)
-    releases = {name for name in os.listdir(f"{ROOT}/tests/released") if name[0].isdigit()} - {VERSION}
-    found = {name for name in releases if re.search(rf"(?<![\d.]){re.escape(name)}(?!\.?\d)", text)}
-    return sorted(found | {name for name in {*RETIRED, *RETIRED_KEYS} if re.search(rf"(?<!\w){re.escape(name)}\b", text)})
-
-
-def test_pages_describe_the_present():
-    sample = "Since 0.2.0. Set `by_class` or `fair_shares.mail` in 10.1.0.0/16. Postrider 0.3.0 (b81c7210)"
-    assert history_in(sample) == ["0.2.0", "by_class", "fair_shares.mail"]
-    pages = [page for page in PAGES if page not in (f"{ROOT}/CHANGELOG.md", f"{DOCS}/operate/upgrading.md")]
-    found = {page: history_in(read(page).partition("\n## On-disk formats\n")[0]) for page in pages}
-    assert not {page: names for page, names in found.items() if names}
-
-
-def test_the_changelog_names_each_retired_setting():
-    changelog = read(f"{ROOT}/CHANGELOG.md")
-    assert RETIRED and not [name for name in RETIRED if f"`{name}`" not in changelog]

@@ -15,7 +15,7 @@ from urllib.parse import urlencode, urlsplit
 
 import pytest
 import yaml
-from harness import manual, netns, tls
+from harness import manual, netns, package_users, tls
 from harness.box import Box
 from harness.cli import Cli
 from harness.customers import Customers
@@ -42,7 +42,8 @@ def site():
             shutil.chown(path, "nobody")
         words = [{"tls.crt": box.cert, "tls.key": box.key}.get(os.path.basename(w), w) for w in printed("app add")]
         box.said = box.cli.ok(*words, "--data-dir", "data", "--user", "nobody")
-        subprocess.run(["chown", "-R", "root", box.dir], check=True)  # as whom the box runs its daemons
+        subprocess.run(["chown", "-R", "root", box.dir], check=True)  # as whom the box runs its commands
+        package_users.give(f"{box.dir}/data/maildrop", package_users.OWNER)  # sendmail checks who owns the socket
         box.dns.mx("example.org", (10, "mx.example.org", box.sink.host))
         yield box.start(config=yaml.safe_load(Path(box.config_path).read_text()))
 
