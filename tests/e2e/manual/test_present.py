@@ -14,8 +14,8 @@ RETIRED_KEYS = {key for key in (name.rpartition(".")[2] for name in RETIRED) if 
 
 
 def history_in(text):
-    """The releases and settings that it names. A measurement may name its build, with the commit."""
-    text = re.sub(r"Postrider [\d.]+ \([0-9a-f]+\)", "", text)
+    """The releases and settings that it names. A measurement may name its build, and rollback_to its value."""
+    text = re.sub(r"Postrider [\d.]+ \([0-9a-f]+\)|\| `rollback_to` \| `[\d.]+` \|", "", text)
     words = set(re.findall(r"\w+(?:\.\w+)*", text))
     keys = {word.rpartition(".")[2] for word in words}
     return sorted(words & {*RELEASES, *RETIRED} | keys & RETIRED_KEYS)
