@@ -52,7 +52,8 @@ static bool read_request(struct deletion *d, const struct pr_http_request *req)
     d->mail = REMOVAL_BOUNCE;
     if (d->names_mail)
         d->mail = (enum removal_mail)pr_name_index(pr_slice_str(mail), pr_removal_mail_names, REMOVAL_MAIL_NR);
-    pr_assert(d->mail < REMOVAL_MAIL_NR);
+    if (d->mail == REMOVAL_MAIL_NR)
+        return sched_customer_refuse(&d->fault, CUSTOMER_BAD("", "mail"), "it must be delete, bounce or deliver");
     d->cascade = is_set(req, "cascade");
     d->dry_run = is_set(req, "dry_run");
     return sched_request_if_match(pr_http_header(req, "If-Match"), &d->revision, &d->fault);
