@@ -141,7 +141,7 @@
      .def = "5m", MS, .min = SECOND, .max = DAY, .help = "Maximum time to cache negative answers."},
     SECTION("delivery.mta_sts", "TLS policies that domains publish over HTTPS (RFC 8461)."),
     {.path = "delivery.mta_sts.enabled", .type = CONF_BOOL, FIELD(delivery.mta_sts.enabled), .def = "false",
-     .help = "Follow the policies of all domains that have no entry in tls_policies or tls_table. Needs libcurl."},
+     .help = "Follow the policies of all domains that have no entry in tls_policies or tls_table."},
     {.path = "delivery.mta_sts.port", .type = CONF_UINT, FIELD(delivery.mta_sts.port), .def = "443", .min = 1, .max = 65535,
      .help = "Port of the policy servers."},
     {.path = "delivery.mta_sts.timeout", .type = CONF_DURATION, FIELD(delivery.mta_sts.timeout_ms), .def = "1m", MS, .min = 100,

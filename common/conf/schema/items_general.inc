@@ -117,7 +117,7 @@
     {.path = "cluster.stateful_set", .type = CONF_STRING, FIELD(cluster.stateful_set), .max = 1000, .reload = PR_CONF_RESTART,
      .help = "On Kubernetes: the https URL of the scale subresource of the schedulers' StatefulSet. A scheduler stopped by a scale-down "
              "then leaves the cluster first, and /readyz keeps evictions from taking a shard's majority. The "
-             "Helm chart sets it. It needs libcurl."},
+             "Helm chart sets it."},
     {.path = "cluster.service_account", .type = CONF_PATH, FIELD(cluster.service_account), .reload = PR_CONF_RESTART,
      .def = "/var/run/secrets/kubernetes.io/serviceaccount", .help = "Directory with the files token and ca.crt for stateful_set."},
     {.path = "cluster.keys", .type = CONF_PATH, FIELD(cluster.keys), .reload = PR_CONF_RESTART,

@@ -6,7 +6,7 @@
              "after the first start; a growing cluster adds shards automatically."},
     {.path = "queue.copies", .type = CONF_UINT, FIELD(queue.copies), .def = "0", .max = 5,
      .help = "Number of schedulers that store each message: 3 tolerate the loss of one, 5 the loss of two. Set the same number on all of "
-             "them. 0 keeps the current number: initially 3, but 5 in a cluster that was founded with five nodes or had five voters in 0.2.0."},
+             "them. 0 keeps the current number: initially 3, but 5 in a cluster that was founded with five nodes."},
     {.path = "queue.compression", .type = CONF_BOOL, FIELD(queue.compression), .def = "true",
      .help = "Store similar messages from one sender, such as a mailing, as their differences from one of them. Ingress nodes read this "
              "setting. Turning it off leaves stored mail compressed."},
