@@ -224,6 +224,8 @@ void sched_site_names_fini(struct site_names *names);
 /* warmups.c: the budgets of new sources (common/conf/delivery/warmup.h), read from the store of the shards that this node leads. Clients ask all nodes.
  * A JSON array; [] if the source is not new. */
 void sched_api_write_warmups(struct node *n, const struct pr_config *c, const struct pr_conf_source *s, struct pr_buf *out);
+/* For the sandbox: stores that every warm-up has kept to its plan so far. The errors of sched_write. */
+PR_MUST_USE int sched_api_invent_warmups(struct node *n, const struct pr_config *c);
 /* Number of budgets that will not grow tomorrow. */
 int64_t sched_api_count_paused(struct node *n, const struct pr_config *c);
 

@@ -92,6 +92,37 @@ void sched_api_write_warmups(struct node *n, const struct pr_config *c, const st
     pr_json(out, J_CLOSE_ARRAY);
 }
 
+struct history {
+    struct node *node;
+    const char *source;
+    int rc;
+};
+
+static void put_on_plan(void *data, const struct budget *b)
+{
+    struct history *h = data;
+    struct pr_arena arena = {0};
+    struct pr_buf value = {0};
+    const uint64_t today = b->record.day;
+    sched_warmup_encode(&(struct warmup_record){b->plan.first_day, today, .by_volume = true, .active_day = today - 1}, &value);
+    const struct pr_row row = {ROW_WARMUP, pr_arena_format(&arena, "%s/%.*s", h->source, PR_SLICE_ARG(b->name)),
+                               .bytes = pr_arena_take(&arena, &value)};
+    if (h->rc == 0)
+        h->rc = sched_write_row(h->node->writes, pr_wire_gate_shard(row.name, h->node->replicas.homes), &row, API_TIMEOUT_MS);
+    pr_arena_fini(&arena);
+}
+
+int sched_api_invent_warmups(struct node *n, const struct pr_config *c)
+{
+    struct history h = {.node = n};
+    for (size_t i = 0; i < c->n_sources; i++) {
+        h.source = c->sources[i].name;
+        if (c->sources[i].warmup.later != NULL)
+            each(n, c, &c->sources[i], put_on_plan, &h);
+    }
+    return h.rc;
+}
+
 static void count_one(void *data, const struct budget *b) { *(int64_t *)data += b->record.bad && b->allowed != UINT64_MAX; }
 
 int64_t sched_api_count_paused(struct node *n, const struct pr_config *c)

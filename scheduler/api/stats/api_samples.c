@@ -1,4 +1,4 @@
-/* POST /api/v1/stats/samples: made-up figures for the sandbox. */
+/* POST /api/v2/stats/samples: made-up figures for the sandbox. */
 #include <jansson.h>
 
 #include "common/base/json.h"
@@ -76,12 +76,16 @@ static void commit(struct node *n, struct stats_cells *cells, struct pr_http_res
         pr_json(&out->body, J_OBJECT(NULL, J_UINT("added", cells->n)), J_END_LINE);
 }
 
-static void add_all(struct node *n, const json_t *body, uint64_t now_s, struct pr_http_response *out)
+static void add_all(struct node *n, const struct pr_config *c, const json_t *body, uint64_t now_s,
+                    struct pr_http_response *out)
 {
     struct stats_tally t = {0};
     const char *wrong = read_body(body, now_s, &t);
+    int rc = wrong == NULL && pr_tree_flag(body, "warmups_on_plan") ? sched_api_invent_warmups(n, c) : 0;
     if (wrong != NULL)
         pr_http_error(out, 400, "bad_sample", "%s", wrong);
+    else if (rc != 0)
+        sched_api_error_reply(out, rc);
     else
         commit(n, &t.cells, out);
     sched_stats_tally_fini(&t);
@@ -90,14 +94,14 @@ static void add_all(struct node *n, const json_t *body, uint64_t now_s, struct p
 void sched_api_stats_samples(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct stats_selection of;
-    json_t *body = sched_api_read_json(req, "samples backoffs", out);
+    json_t *body = sched_api_read_json(req, "samples backoffs warmups_on_plan", out);
     if (body == NULL)
         return;
     struct pr_config *c = sched_node_config(data);
     if (!c->statistics.sample_data)
         pr_http_error(out, 409, "no_sample_data", "only a sandbox accepts made-up figures: see statistics.sample_data");
     else if (sched_stats_request(data, req, &of, out) != NULL)
-        add_all(data, body, of.now_s, out);
+        add_all(data, c, body, of.now_s, out);
     pr_config_unref(c);
     json_decref(body);
 }

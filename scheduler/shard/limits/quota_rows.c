@@ -92,6 +92,15 @@ static bool on_warmup(void *data, const struct pr_row *row)
     return true;
 }
 
+bool sched_shard_warmup_write(struct shard *s, struct admin_request *r, const struct pr_row *row)
+{
+    struct reading x = {s, sched_shard_running_keeper(s)};
+    (void)r;
+    if (x.k != NULL && !row->gone)
+        (void)on_warmup(&x, row);
+    return false;
+}
+
 static bool on_bounds(void *data, const struct pr_row *row)
 {
     const struct reading *x = data;

@@ -17,6 +17,8 @@ bool sched_shard_quota_store_bounds(void *data, uint32_t shard, struct pr_slice 
 PR_MUST_USE int sched_shard_quota_rows(struct shard *s, struct quota_keeper *k);
 /* The hook of ROW_BUDGET: deleting the row resets the quota. */
 bool sched_shard_budget_write(struct shard *s, struct admin_request *r, const struct pr_row *row);
+/* The hook of ROW_WARMUP: a keeper that does not know the budget yet takes it from the row. */
+bool sched_shard_warmup_write(struct shard *s, struct admin_request *r, const struct pr_row *row);
 /* The shard has just been recovered from a stale state, so any shard may have tickets that no row covers. */
 bool sched_shard_quota_lacks_bounds(struct shard *s);
 

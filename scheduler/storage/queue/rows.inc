@@ -66,7 +66,7 @@ ROW(KEEPER,     GATE, "keeper/*",              LE64(number),    ANY,   TIMELESS,
 /* quota_rows.c */
 ROW(BUDGET,     GATE, "budget/*",              LE64(budget),    HOMES, TIMED,    NO,  NO,  sched_shard_budget_write)
 /* by source and budget */
-ROW(WARMUP,     GATE, "warmup/*",              BYTES,           HOMES, TIMED,    NO,  YES, NULL)
+ROW(WARMUP,     GATE, "warmup/*",              BYTES,           HOMES, TIMED,    NO,  YES, sched_shard_warmup_write)
 /* these two: budget_rows.h */
 ROW(WARMUP_COPY, GATE, "warmup-copy/*",        BYTES,           ZERO,  TIMELESS, NO,  NO,  NULL)
 ROW(BY_VOLUME,  GATE, "warmup-by-volume",      PROTO(mark),     ZERO,  TIMELESS, NO,  NO,  NULL)

@@ -157,7 +157,7 @@ static int post_batch(const struct filler *f)
     struct http_answer answer = {0};
     const char *why = NULL;
     int rc =
-        cli_http_request(to, NULL, "POST", "/api/v1/stats/samples", pr_buf_slice(&f->body), ANSWER_MS, &answer, &why);
+        cli_http_request(to, NULL, "POST", "/api/v2/stats/samples", pr_buf_slice(&f->body), ANSWER_MS, &answer, &why);
     if (rc != PR_OK)
         return cli_api_transport_error(to, rc, why);
     int code = answer.status == 200 ? CLI_OK : cli_api_report_error(&answer);
@@ -212,8 +212,9 @@ int cli_sample_fill(const struct pr_config *config, bool (*idle)(void *data, uin
 {
     struct filler f = {.config = config, .now_s = cli_wall_ms() / 1000};
     struct cell at = {.time_s = (f.now_s / STORY_DAY_S - STORY_DAYS) * STORY_DAY_S};
-    int code = CLI_OK;
     pr_rng_init(&f.rng, 1);
+    pr_json(&f.body, J_OBJECT(NULL, J_BOOL("warmups_on_plan", true)));
+    int code = post_batch(&f);
     for (size_t i = 0; code == CLI_OK && i < STORY_STREAMS; i++)
         code = idle(data, 0) ? send_mail(&f, &cli_story_streams[i]) : CLI_FAILED;
     for (bool more = true; code == CLI_OK && more;) {
