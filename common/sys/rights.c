@@ -11,6 +11,16 @@
 
 enum { WORD_BITS = 32, PASSWD_BYTES = 4096, GROUPS_MAX = 256 };
 
+/* ThreadSanitizer starts a thread of its own in the child of a fork, such as the broker. */
+#if defined(__has_feature)
+#if __has_feature(thread_sanitizer)
+#define HAS_THREADS false
+#endif
+#endif
+#ifndef HAS_THREADS
+#define HAS_THREADS (!__libc_single_threaded)
+#endif
+
 static uint64_t permitted(void)
 {
     struct __user_cap_header_struct head = {_LINUX_CAPABILITY_VERSION_3, 0};
@@ -24,7 +34,7 @@ bool pr_rights_keep(uint64_t rights)
 {
     struct __user_cap_header_struct head = {_LINUX_CAPABILITY_VERSION_3, 0};
     struct __user_cap_data_struct sets[_LINUX_CAPABILITY_U32S_3];
-    if (!__libc_single_threaded) {
+    if (HAS_THREADS) {
         errno = EBUSY;
         return false;
     }
