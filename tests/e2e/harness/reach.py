@@ -21,6 +21,7 @@ libc = ctypes.CDLL(None, use_errno=True)
 PIDFD_GETFD = 438
 LOAD, KNOWS, OPEN, BIND, BEGIN, COMMIT, UNLINK, DKIM_RECORD = range(8)  # common/sys/broker.h
 WIRE_ROLES = {"ingress": 0, "deliverer": 1}
+FEATURE_LEVEL = int(re.search(r"FEATURE_LEVEL = (\d+)", pathlib.Path(ROOT, "common/wire/version.h").read_text())[1])
 UNREAD_BYTES = termios.TIOCOUTQ
 
 
@@ -213,6 +214,7 @@ def passes_as(broker, runtime_dir, role, says=None, timeout=20):
     answers.read(answers.read(2)[1])
     s.settimeout(timeout)
     hello = bytes([8, WIRE_ROLES[role]]) + field(2, b"probe") + b"\x19" + os.urandom(8) + b"\x28\x01"
+    hello += bytes([0x38, FEATURE_LEVEL])
     s.sendall(short(0, b"\x08\x01" + field(2, hello)) + short(1, b"\x08\x01" + field(4, b"")) + short(0, b"padding"))
     return answers.read(1) in (b"\x00", b"\x02")
 
