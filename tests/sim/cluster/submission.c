@@ -5,7 +5,7 @@
 #define RETURN_PATHS "bounces.sim.test"
 
 const char submission_settings[] =
-    "dkim: {also_sign_as: bounce.test, keys: [{domain: bounce.test, selector: one, key_file: " ROOT "/dkim.pem}]}\n"
+    "dkim: {keys: [{domain: '*', selector: one, key_file: " ROOT "/dkim.pem}]}\n"
     "feedback:\n"
     "  verp: {classes: [transactional, normal, bulk], domain: " RETURN_PATHS ", via_relay: true}\n"
     "  forward_to: postmaster@sim.test\n"
