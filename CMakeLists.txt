@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
 # The one place for the version: deploy/version.sh copies it to the files that cannot read it here.
-project(postrider VERSION 0.6.0 LANGUAGES C)
+project(postrider VERSION 0.7.0 LANGUAGES C)
 
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_STANDARD_REQUIRED ON)

@@ -8,4 +8,4 @@ resources:
   - postrider.yaml
 images:
   - name: postrider
-    newTag: 0.6.0
+    newTag: 0.7.0

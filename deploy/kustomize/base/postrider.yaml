@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   podSelector:
     matchLabels:
@@ -70,7 +70,7 @@ metadata:
     app.kubernetes.io/component: ingress
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   podSelector:
     matchLabels:
@@ -107,7 +107,7 @@ metadata:
     app.kubernetes.io/component: deliverer
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   podSelector:
     matchLabels:
@@ -161,7 +161,7 @@ metadata:
     app.kubernetes.io/component: deliverer
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   maxUnavailable: 25%
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -179,7 +179,7 @@ metadata:
     app.kubernetes.io/component: ingress
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   maxUnavailable: 25%
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -197,7 +197,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   maxUnavailable: 1
   # A scheduler that is not ready may still vote, so it too may go only while all the others are ready.
@@ -215,7 +215,7 @@ metadata:
   labels:
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 automountServiceAccountToken: false
 ---
 apiVersion: v1
@@ -225,7 +225,7 @@ metadata:
   labels:
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 data:
   postrider.yaml: |
     admin:
@@ -288,7 +288,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 rules:
   - {apiGroups: [apps], resources: [statefulsets/scale], resourceNames: [postrider-scheduler], verbs: [get]}
 ---
@@ -301,7 +301,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: postrider-scheduler}
 subjects:
   - {kind: ServiceAccount, name: postrider, namespace: postrider}
@@ -314,7 +314,7 @@ metadata:
     app.kubernetes.io/component: ingress
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   externalTrafficPolicy: Local
   ports:
@@ -336,7 +336,7 @@ metadata:
     app.kubernetes.io/component: ingress
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   selector:
     app.kubernetes.io/name: postrider
@@ -354,7 +354,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -378,7 +378,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   selector:
     app.kubernetes.io/name: postrider
@@ -395,7 +395,7 @@ metadata:
     app.kubernetes.io/component: deliverer
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   replicas: 2
   strategy: {rollingUpdate: {maxUnavailable: 0, maxSurge: 25%}}
@@ -439,7 +439,7 @@ spec:
       containers:
         - name: deliverer
           command: [postrider-deliverer, -c, /etc/postrider/config/postrider.yaml]
-          image: postrider:0.6.0
+          image: postrider:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -498,7 +498,7 @@ metadata:
     app.kubernetes.io/component: ingress
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   replicas: 2
   strategy: {rollingUpdate: {maxUnavailable: 0, maxSurge: 25%}}
@@ -542,7 +542,7 @@ spec:
       containers:
         - name: ingress
           command: [postrider-ingress, -c, /etc/postrider/config/postrider.yaml]
-          image: postrider:0.6.0
+          image: postrider:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -604,7 +604,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   replicas: 3
   serviceName: postrider-scheduler
@@ -671,7 +671,7 @@ spec:
       initContainers:
         - name: check
           command: [postrider, config, check]
-          image: postrider:0.6.0
+          image: postrider:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -709,7 +709,7 @@ spec:
       containers:
         - name: scheduler
           command: [postrider-scheduler, -c, /etc/postrider/config/postrider.yaml]
-          image: postrider:0.6.0
+          image: postrider:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -795,7 +795,7 @@ metadata:
     app.kubernetes.io/component: keys
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
   annotations:
     helm.sh/hook: pre-install,pre-upgrade
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -811,7 +811,7 @@ metadata:
     app.kubernetes.io/component: keys
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
   annotations:
     helm.sh/hook: pre-install,pre-upgrade
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -830,7 +830,7 @@ metadata:
     app.kubernetes.io/component: keys
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
   annotations:
     helm.sh/hook: pre-install,pre-upgrade
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -848,7 +848,7 @@ metadata:
     app.kubernetes.io/component: keys
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
   annotations:
     helm.sh/hook: pre-install,pre-upgrade
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -881,7 +881,7 @@ spec:
         - name: keys
           command: [postrider, keys, secret, "https://kubernetes.default.svc/api/v1/namespaces/postrider/secrets/postrider-keys",
                     admin.token, no.token, ingress.secret, deliverer.secret, no.secret, recovery.key]
-          image: postrider:0.6.0
+          image: postrider:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

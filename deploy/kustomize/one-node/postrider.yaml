@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   podSelector:
     matchLabels:
@@ -70,7 +70,7 @@ metadata:
     app.kubernetes.io/component: ingress
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   podSelector:
     matchLabels:
@@ -107,7 +107,7 @@ metadata:
     app.kubernetes.io/component: deliverer
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   podSelector:
     matchLabels:
@@ -161,7 +161,7 @@ metadata:
     app.kubernetes.io/component: deliverer
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   maxUnavailable: 25%
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -179,7 +179,7 @@ metadata:
     app.kubernetes.io/component: ingress
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   maxUnavailable: 25%
   unhealthyPodEvictionPolicy: AlwaysAllow
@@ -197,7 +197,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   maxUnavailable: 1
   # A scheduler that is not ready may still vote, so it too may go only while all the others are ready.
@@ -215,7 +215,7 @@ metadata:
   labels:
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 automountServiceAccountToken: false
 ---
 apiVersion: v1
@@ -225,7 +225,7 @@ metadata:
   labels:
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 data:
   postrider.yaml: |
     admin:
@@ -286,7 +286,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 rules:
   - {apiGroups: [apps], resources: [statefulsets/scale], resourceNames: [postrider-scheduler], verbs: [get]}
 ---
@@ -299,7 +299,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: postrider-scheduler}
 subjects:
   - {kind: ServiceAccount, name: postrider, namespace: postrider}
@@ -312,7 +312,7 @@ metadata:
     app.kubernetes.io/component: ingress
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   externalTrafficPolicy: Local
   ports:
@@ -334,7 +334,7 @@ metadata:
     app.kubernetes.io/component: ingress
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   selector:
     app.kubernetes.io/name: postrider
@@ -352,7 +352,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -376,7 +376,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   selector:
     app.kubernetes.io/name: postrider
@@ -393,7 +393,7 @@ metadata:
     app.kubernetes.io/component: deliverer
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   replicas: 1
   strategy: {rollingUpdate: {maxUnavailable: 0, maxSurge: 25%}}
@@ -437,7 +437,7 @@ spec:
       containers:
         - name: deliverer
           command: [postrider-deliverer, -c, /etc/postrider/config/postrider.yaml]
-          image: postrider:0.6.0
+          image: postrider:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -496,7 +496,7 @@ metadata:
     app.kubernetes.io/component: ingress
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   replicas: 1
   strategy: {rollingUpdate: {maxUnavailable: 0, maxSurge: 25%}}
@@ -540,7 +540,7 @@ spec:
       containers:
         - name: ingress
           command: [postrider-ingress, -c, /etc/postrider/config/postrider.yaml]
-          image: postrider:0.6.0
+          image: postrider:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -602,7 +602,7 @@ metadata:
     app.kubernetes.io/component: scheduler
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
 spec:
   replicas: 1
   serviceName: postrider-scheduler
@@ -658,7 +658,7 @@ spec:
       initContainers:
         - name: check
           command: [postrider, config, check]
-          image: postrider:0.6.0
+          image: postrider:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -696,7 +696,7 @@ spec:
       containers:
         - name: scheduler
           command: [postrider-scheduler, -c, /etc/postrider/config/postrider.yaml]
-          image: postrider:0.6.0
+          image: postrider:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -782,7 +782,7 @@ metadata:
     app.kubernetes.io/component: keys
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
   annotations:
     helm.sh/hook: pre-install,pre-upgrade
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -798,7 +798,7 @@ metadata:
     app.kubernetes.io/component: keys
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
   annotations:
     helm.sh/hook: pre-install,pre-upgrade
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -817,7 +817,7 @@ metadata:
     app.kubernetes.io/component: keys
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
   annotations:
     helm.sh/hook: pre-install,pre-upgrade
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -835,7 +835,7 @@ metadata:
     app.kubernetes.io/component: keys
     app.kubernetes.io/instance: postrider
     app.kubernetes.io/name: postrider
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
   annotations:
     helm.sh/hook: pre-install,pre-upgrade
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
@@ -868,7 +868,7 @@ spec:
         - name: keys
           command: [postrider, keys, secret, "https://kubernetes.default.svc/api/v1/namespaces/postrider/secrets/postrider-keys",
                     admin.token, no.token, ingress.secret, deliverer.secret, no.secret, recovery.key]
-          image: postrider:0.6.0
+          image: postrider:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
