@@ -30,6 +30,7 @@ class SharedQueue(Box):
             self.queue_empty()
         with self.sink.lock:
             self.sink.transactions.clear()
-        for name in set(os.listdir(self.dir)) - self.kept:
-            path = os.path.join(self.dir, name)
-            (shutil.rmtree if os.path.isdir(path) else os.unlink)(path)
+        for folder, kept in ((self.dir, self.kept), (self.open_dir, set())):
+            for name in set(os.listdir(folder)) - kept:
+                path = os.path.join(folder, name)
+                (shutil.rmtree if os.path.isdir(path) else os.unlink)(path)
