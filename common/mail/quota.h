@@ -37,7 +37,7 @@ struct quota_ask {
     uint64_t seq;     /* 1: the listing */
     const struct quota_ask_item *items;
     size_t n;
-    pr_mono sent; /* by the borrower's clock; 0 from an older version */
+    pr_mono sent; /* by the borrower's clock */
     struct pr_slice
         complaint; /* outside a session: why the day did not go well for the calendars that the items name */
 };
@@ -57,7 +57,7 @@ struct quota_grant {
     uint64_t session, seq; /* seq 0: it asks for a listing */
     const struct quota_grant_item *items;
     size_t n;
-    pr_mono asked; /* `sent` of the latest ask; 0 from an older version */
+    pr_mono asked; /* `sent` of the latest ask */
 };
 
 #endif

@@ -45,7 +45,6 @@ struct quota_calendar {
     struct pr_slice trouble; /* why the day does not go well; empty: nothing is known */
     bool cap;                /* days[0] holds on every day */
     bool unknown;            /* this node's configuration lacks the source, so nothing may be lent yet */
-    bool by_volume;          /* see warmup_volume.h */
     uint64_t by_volume_day;  /* calendars followed the date until that day; 0: not known yet */
 };
 struct quota_keeper_actions {

@@ -143,7 +143,7 @@ static struct quota_loan *take_item(struct quota_keeper *k, struct quota_borrowe
     if (it->seen > l->given || it->back < l->back || !pr_slice_eq(it->name, a->name))
         return NULL;
     set_limit(k, a, &it->limit);
-    if (l->class_ != it->class_) /* frames for older members have none */
+    if (l->class_ != it->class_)
         pr_list_remove(&l->wanting);
     l->class_ = it->class_;
     if (it->class_ == MAIL_CLASS_TRANSACTIONAL && it->limit.reserve_if_used)
@@ -170,7 +170,7 @@ static void on_change(struct quota_keeper *k, struct quota_borrower *b, const st
     struct quota_loan *l = it->gone ? pr_map_get(&b->loans, it->serial) : take_item(k, b, it);
     if (l == NULL)
         return;
-    if (it->gone && b->asked.ms != 0) /* an older version may have used tickets without saying so */
+    if (it->gone)
         take_back(l);
     if (it->gone || (loan_out(l) + l->want + it->ahead == 0 && !it->empty)) {
         loan_end(k, l);

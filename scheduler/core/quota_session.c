@@ -60,7 +60,7 @@ static void take(struct sched *s, struct purse *p, const struct quota_grant_item
         p->seen = it->total;
         /* Counted from our own frame, so that a grant that was long on its way ends no later than the keeper believes.
          */
-        p->spare_until = pr_mono_add(asked.ms != 0 ? asked : s->now.mono, it->use_ms);
+        p->spare_until = pr_mono_add(asked, it->use_ms);
         pr_list_remove(&p->spares);
         pr_list_push_back(&s->quotas->spares, &p->spares);
         sched_purse_touch_later(s, p);

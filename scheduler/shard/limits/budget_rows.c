@@ -19,7 +19,6 @@ struct quota_calendar sched_calendar_of(const struct pr_warmup *w, uint64_t by_v
                                    .n_days = w->n_days,
                                    .first_day = w->first_day,
                                    .cap = w->cap,
-                                   .by_volume = !w->cap,
                                    .by_volume_day = by_volume_day};
 }
 

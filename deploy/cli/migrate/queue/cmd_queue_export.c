@@ -69,8 +69,6 @@ static int note(void *data, const json_t *m)
 /* NULL: there is none. */
 static const char *obstacle(const json_t *m)
 {
-    if (json_object_get(m, "submitted") == NULL)
-        return "its scheduler is of an older version";
     const json_t *rcpts = json_object_get(m, "recipients");
     for (size_t i = 0; i < json_array_size(rcpts); i++)
         if (strcmp(cli_api_str(json_array_get(rcpts, i), "suppressed"), "unknown") == 0)
