@@ -63,9 +63,8 @@ export async function campaignProgress(view) {
 const providerOf = budget => (budget.for === 'other' ? '' : budget.for);
 const seriesOf = (budget, sent) => sent.rows.find(r => r.key.provider === providerOf(budget))?.series;
 
-/* A budget that follows accepted mail has a plan only from today on. */
+/* A budget follows accepted mail, so it has a plan only from today on. */
 function planned(budget, day, today) {
-  if (!budget.needed) return budget.plan[day];
   return day < today ? null : budget.plan[budget.day - 1 + day - today - (budget.paused && day > today ? 1 : 0)];
 }
 
@@ -97,12 +96,10 @@ function planChart(view, budget, sent) {
 }
 
 function budgetState(b) {
-  const behind = Math.floor((now() - b.start) / DAY) + 1 - b.day;
   if (!b.day) return ['', 'not started'];
   if (b.paused) return ['bad', 'paused'];
   if (b.accepted < b.needed) return ['', `${number(b.needed - b.accepted)} more to grow`];
-  if (b.needed) return ['ok', 'grows tomorrow'];
-  return behind > 0 ? ['late', `${plural(behind, 'day')} behind`] : ['ok', 'on plan'];
+  return ['ok', 'grows tomorrow'];
 }
 
 function budgetRow(view, b, sent) {

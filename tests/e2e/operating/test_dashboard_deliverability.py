@@ -184,13 +184,16 @@ def test_figures_lead_to_their_messages(sample):
     assert sample.rows("#behind") == [] and "The log begins on" in sample.text("#behind")
 
 
-def test_warm_up_against_plan(sample):
+def test_warm_up_against_plan(sample, sandbox):
     sample.show(source="ip-new", range="30d")
-    assert re.fullmatch(r"Gmail 1[23] of 20 [\d,]+ of [\d,]+ on plan", " ".join(sample.rows("#warm-up")[0]))
+    assert re.fullmatch(r"Gmail 1[23] of 20 [\d,]+ of [\d,]+ [\d,]+ more to grow", " ".join(sample.rows("#warm-up")[0]))
     delivered, _, plan = sample.js(
         "Chart.getChart(document.querySelector('#warm-up canvas')).data.datasets.map(d => d.data.map(p => p.y))"
     )
-    assert plan[:3] == [50, 75, 110] and all(0.6 * plan[day] < delivered[day] <= 1.1 * plan[day] for day in range(10))
+    (source,) = (s for s in sandbox.json("sources")["sources"] if s["source"] == "ip-new")
+    budgets = source["warmup"][0]["plan"]
+    assert plan[:11] == [None] * 11 and plan[12:] == budgets[12 : len(plan)] and len(plan) > 13
+    assert all(0.6 * budgets[day] < delivered[day] <= 1.1 * budgets[day] for day in range(10))
     sample.picture("deliverability-warm-up", 1280, "#warm-up")
 
 
