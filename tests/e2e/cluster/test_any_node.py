@@ -7,7 +7,6 @@ from types import SimpleNamespace
 
 import pytest
 
-from harness.box import VERSION
 from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.wait import holds, wait_until
@@ -33,7 +32,7 @@ def cluster():
 @pytest.fixture(scope="module")
 def cli(cluster):
     path = os.path.join(cluster.dir, "seed.yaml")
-    config = {"written_for": VERSION, "hostname": "desk.example.com", "cluster": {"nodes": [cluster.nodes[SEED].node]}}
+    config = {"hostname": "desk.example.com", "cluster": {"nodes": [cluster.nodes[SEED].node]}}
     with open(path, "w", encoding="utf-8") as f:
         json.dump(config, f)
     return Cli(SimpleNamespace(dir=cluster.dir, config_path=path))
@@ -77,11 +76,9 @@ def test_the_whole_queue_through_one_node(cluster, cli, ids):
         whole = cluster.admin(SEED).get("/api/v1/messages", node="*")
         assert sorted(m["id"] for a in whole["answers"] for m in a["body"]["messages"]) == ids
         assert whole["missing_nodes"] == whole["missing_shards"] == []
-        for word in ("Node", "%6Eode"):
-            answers = cluster.admin(SEED).get(f"/api/v1/status?{word}=*")["answers"]
-            assert sorted(a["body"]["node"] for a in answers) == sorted(cluster.nodes), (
-                "each node answers only for itself"
-            )
+        answers = cluster.admin(SEED).get("/api/v1/status?%6Eode=*")["answers"]
+        assert sorted(a["body"]["node"] for a in answers) == sorted(cluster.nodes), "each node answers only for itself"
+        assert cluster.admin(SEED).status_of("/api/v1/status?Node=*") == 400
 
     cli.ok("dest", "suspend", "dest.example")
     assert cli.json("dest", "show", "dest.example")["state"] == "suspended"

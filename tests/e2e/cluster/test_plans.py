@@ -131,9 +131,9 @@ def test_the_monthly_quota_and_the_bill(c):
     assert heir.send() == "monthly_quota"
     wait_until(lambda: heir.usage()["accepted"] == 1, 30, heir.usage)
     for query in ("format=csv", "shards=3"):
-        status, text, _ = c.admin().request(
-            "GET", f"/api/v1/usage?{query}", None, {"Authorization": f"Bearer {heir.api.token}"}
-        )
+        # With that header, a client can give the parameters of nodes.
+        headers = {"Authorization": f"Bearer {heir.api.token}", "X-Postrider-For": c.admin().get("/api/v1/status")["node"]}
+        status, text, _ = c.admin().request("GET", f"/api/v1/usage?{query}", None, headers)
         assert status == 200 and b"blog" not in text and t.id.encode() not in text
     c.customers.add_tenant("idle")
     month = c.customers.do("GET", "usage")

@@ -89,7 +89,7 @@ class Site:
         self.box.processes["deliverer"].stop()
         self.box.submit(self.address())
         self.box.stop()
-        shutil.copytree(self.data, to)
+        shutil.copytree(self.data, to, ignore=shutil.ignore_patterns("maildrop"))  # a socket is there
         self.box.start()
         self.wait_queue()
 
@@ -190,7 +190,7 @@ class Site:
         self.restore()
         self.deliver()
         self.box.stop()
-        shutil.copytree(self.data, self.data + ".new")
+        shutil.copytree(self.data, self.data + ".new", ignore=shutil.ignore_patterns("maildrop"))
         self.start_fenced(self.data + ".old", "replaced")
         self.box.stop()
         shutil.rmtree(self.data)

@@ -4,7 +4,7 @@ import os
 
 import yaml
 
-from .box import VERSION, Plain
+from .box import Plain
 from .cli import Cli
 
 
@@ -14,7 +14,7 @@ class Tables:
     def __init__(self, directory, tables):
         path = os.path.join(directory, "tables.yaml")
         with open(path, "w", encoding="utf-8") as f:
-            config = {"written_for": VERSION, "hostname": "mx.example.com", "tables": tables}
+            config = {"hostname": "mx.example.com", "tables": tables}
             yaml.dump(config, f, Dumper=Plain, allow_unicode=True)
         self.box = type("Here", (), {"dir": str(directory), "config_path": path})
 

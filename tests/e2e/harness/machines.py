@@ -7,6 +7,7 @@ import shutil
 import signal
 import subprocess
 
+from . import package_users
 from .admin import Admin
 from .box import ROLES, Daemon, merge, save_yaml
 from .cli import Cli
@@ -52,6 +53,7 @@ class Machine:
         return self.box.processes.setdefault(name, Daemon(name, role, self.config_path, self.dir))
 
     def start(self, *roles):
+        package_users.take_over(self.data)
         for role in roles or self.roles:
             self.process(role).start()
 

@@ -95,6 +95,14 @@ def give(path, user):
     return path
 
 
+def take_over(data_dir):
+    """Root's `restore` and `join` give their files to the user `postrider`, or to `nobody`. OWNER stands for that one."""
+    top = pathlib.Path(data_dir)
+    for path in (top, top / "cluster", *top.glob("cluster/*")):
+        if path.exists() and path.owner() in ("postrider", "nobody"):
+            give(path, OWNER)
+
+
 def give_to_deliverer(top):
     """With all that is in it: mailboxes, and programs of routes."""
     for path in (top, *pathlib.Path(top).rglob("*")):

@@ -12,7 +12,7 @@ import jsonschema
 import pytest
 import yaml
 
-from harness.box import ROOT, VERSION, program, sanitizer_env
+from harness.box import ROOT, program, sanitizer_env
 from harness import tls
 from harness.cli import Cli, supervised
 from harness.sink import Hold
@@ -353,7 +353,7 @@ def test_config_show_loads_again(box):
     path = os.path.join(box.dir, "shown.yaml")
     with open(path, "w", encoding="utf-8") as f:
         f.write(shown)
-    assert c.ok("config", "show", path, config=False) == shown.replace(f"  # default of written_for {VERSION}", "")
+    assert c.ok("config", "show", path, config=False) == shown
     short = yaml.safe_load(c.ok("config", "show", "--non-default"))
     assert "timeouts" not in short.get("ingress", {}) and short["queue"]["shards"] == 2
     assert json.loads(c.ok("config", "show", "-o", "json"))["queue"]["shards"] == 2
@@ -454,7 +454,7 @@ def test_doctor_certificates(shared, cli):
     certificates = [{"name": "a", "certificate": good, "key": key}, {"name": "b", "certificate": old, "key": old_key},
                     {"name": "c", "certificate": good, "key": old_key}]
     with open(path, "w", encoding="utf-8") as f:
-        json.dump({"written_for": VERSION, "ingress": {"certificates": certificates},
+        json.dump({"ingress": {"certificates": certificates},
                    "delivery": {"dns": {"servers": [shared.dns.address]}}}, f)
     found = json.loads(cli.run("doctor", "-c", path, "-o", "json", config=False).stdout)
     found = [(f["verdict"], f["text"]) for f in found if f["check"] == "certificate"]

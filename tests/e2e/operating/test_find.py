@@ -5,7 +5,7 @@ import os
 
 import pytest
 
-from harness.box import VERSION, Background, Box
+from harness.box import Background, Box
 from harness.cli import Cli
 from harness.smtp import mail
 from harness.wait import wait_until
@@ -111,7 +111,7 @@ def test_explain_says_what_a_broken_table_does(tmp_path, cli):
     (tmp_path / "t.sqlite").write_text("no database at all")
     (tmp_path / "c.yaml").write_text(json.dumps({
         "hostname": "mx.test.example", "tables": [{"name": "al", "type": "sqlite", "file": str(tmp_path / "t.sqlite"), "query": "SELECT 1"}],
-        "rewrite": {"virtual_aliases": ["al"]}, "written_for": VERSION}))
+        "rewrite": {"virtual_aliases": ["al"]}}))
     r = cli.run("-c", str(tmp_path / "c.yaml"), "explain", "--to", "old@alias.example", config=False)
     assert r.returncode == 5 and "al" in r.stderr, r  # the ingress answers 451
 

@@ -228,8 +228,8 @@ def test_a_source_behind_a_proxy(w):
         assert w.doctor("--domain", "example.com", applied=False) == (0, [])
 
 
-def test_an_older_configuration_connects_only_on_request(w):
-    settings(written_for="0.4.0")(w)
+def test_with_rehearse_to_none_it_connects_only_on_request(w):
+    settings(delivery={"rehearse_to": "none"})(w)
     w.receivers[THEIRS].down()
     assert w.doctor()[0] == 0 and w.doctor("--to", "ann@gmail.com")[0] == 1
     with_own_envelope(without("example.com", "TXT"))(w)

@@ -6,7 +6,7 @@ import subprocess
 import pytest
 import yaml
 
-from harness.box import ROOT, SIGHUP, VERSION, Background, Box
+from harness.box import ROOT, SIGHUP, Background, Box
 from harness.cli import Cli
 from harness.smtp import mail
 from harness.wait import wait_until
@@ -203,7 +203,7 @@ def test_files_that_postmap_made(box):
     write(source, "Info@shop.example  a@dest.example, b@dest.example\n")
     subprocess.run(["/usr/sbin/postmap", "-c", folder, f"lmdb:{source}", f"cdb:{source}"], check=True)
     with open(config, "w", encoding="utf-8") as f:
-        yaml.dump({"written_for": VERSION, "hostname": "mx.test.example", "tables": [
+        yaml.dump({"hostname": "mx.test.example", "tables": [
             {"name": kind, "type": kind, "file": f"{source}.{kind}"} for kind in ("lmdb", "cdb")]}, f)
     for kind in ("lmdb", "cdb"):
         query = lambda key: Cli(box).run("table", "query", kind, key, "-c", config, config=False)

@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 from harness import tls
-from harness.box import VERSION, Box, Plain
+from harness.box import Box, Plain
 from harness.cli import Cli
 from harness.databases import MariaDb, Postgres
 from harness.ports import free_port
@@ -67,7 +67,7 @@ class Tables:
     def __init__(self, directory, tables):
         self.path = os.path.join(directory, "tables.yaml")
         with open(self.path, "w", encoding="utf-8") as f:
-            config = {"written_for": VERSION, "hostname": "mx.example.com", "tables": tables}
+            config = {"hostname": "mx.example.com", "tables": tables}
             yaml.dump(config, f, Dumper=Plain, allow_unicode=True)
         self.box = type("Here", (), {"dir": str(directory), "config_path": self.path})
 

@@ -7,7 +7,7 @@ import subprocess
 import pytest
 import yaml
 
-from harness.box import ROOT, VERSION, Box, program, sanitizer_env
+from harness.box import ROOT, Box, program, sanitizer_env
 from harness.ports import free_port
 
 HASH = "$6$abcdefgh$BOw/nV5aU2HJ8o7otKMCN5S.MoSoxPoAUYewKjq5oSqs8UMghGB3x4G4HaPK7NZqL54npGT9hs/qRSokU.4Qt/"  # of "pw1"
@@ -41,7 +41,7 @@ class Case:
 
     def write(self, config):
         with open(self.dir + "/c.yaml", "w", encoding="utf-8") as f:
-            yaml.safe_dump({"written_for": VERSION, "hostname": "mail.example.com", **config}, f)
+            yaml.safe_dump({"hostname": "mail.example.com", **config}, f)
 
     def run(self, *words, config=None, **kw):
         if config is not None:

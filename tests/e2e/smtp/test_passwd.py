@@ -6,7 +6,7 @@ import subprocess
 
 import pytest
 
-from harness.box import VERSION, Box, program, sanitizer_env
+from harness.box import Box, program, sanitizer_env
 from harness.users import add, passwd
 from harness.wait import wait_until
 
@@ -96,7 +96,7 @@ def test_a_wrong_line_is_named_and_kept(users):
 def test_the_file_of_the_configuration(users):
     config = os.path.join(users.dir, "c.yaml")
     with open(config, "w", encoding="utf-8") as f:
-        f.write(f"written_for: {VERSION}\nhostname: mx.test.example\ningress: {{auth: {{users: {users.users}}}}}\n")
+        f.write(f"hostname: mx.test.example\ningress: {{auth: {{users: {users.users}}}}}\n")
     assert passwd(users, "-c", config, "set", "alice", password="x").returncode == 0
     assert lines(users)[0].startswith("alice:")
 
