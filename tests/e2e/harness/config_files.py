@@ -7,7 +7,7 @@ import tempfile
 
 import pytest
 
-from .box import VERSION, program
+from .box import program
 
 NOBODY = pwd.getpwnam("nobody")
 
@@ -33,7 +33,7 @@ def write(folder, name, text, mode=0o644):
 
 def write_config(folder, text="", mode=0o644):
     """The text begins in line 3."""
-    whole = f"hostname: mx.test.example\ndata_dir: {folder}/data\n{text}\nwritten_for: {VERSION}\n"
+    whole = f"hostname: mx.test.example\ndata_dir: {folder}/data\n{text}\n"
     return write(folder, "postrider.yaml", whole, mode)
 
 

@@ -50,7 +50,7 @@ def test_a_first_campaign(folder):  # noqa: F811
     box = Box("init", merge(safe, {"ingress": {"trusted_networks": written["ingress"]["trusted_networks"]}}))
     box.overrides = merge(box.overrides, {"hostname": written["hostname"], "ingress": {"own_domains": []}})
     try:
-        assert Cli(box).json("config", "check", path) == {"errors": 0, "warnings": 0, "messages": [], "notes": []}
+        assert Cli(box).json("config", "check", path) == {"errors": 0, "warnings": 0, "messages": []}
         box.start()
         box.dns.mx("hosted.example", (10, "aspmx.l.google.com", box.sink.host))
         box.submit("ann@hosted.example", mail(), sender="news@customer.example")

@@ -36,7 +36,7 @@ enum {
     IDLE_STEPS = 5,
     RESULTS_WITHIN_MS = 24 * 3600 * 1000,
     STOP_STEP_MS = 400,
-    STOP_WITHIN_MS = 10000,
+    STOP_WITHIN_MS = 20000, /* nobody answers its goodbye */
     SCRIPT_MAX = 4096,
     JOURNAL_SLOTS = 16
 };

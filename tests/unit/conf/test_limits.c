@@ -38,7 +38,7 @@ static const struct row {
     const char *refusal;
 } rows[] = {
     {HOST "routes:\n", "  - {domain: d%u.example, via: mx}\n", "", 20000, "larger than 4194304 bytes"},
-    {HOST "limits:\n", "  - {destination: d%u.example, connections: 3}\n", "", 20000, "larger than 4194304 bytes"},
+    {HOST "provider_file: none\nlimits:\n", "  - {destination: d%u.example, connections: 3}\n", "", 20000, "larger than 4194304 bytes"},
     {HOST "tables:\n", "  - {name: t%u, type: inline, entries: []}\n", "", 1000, "tables has 10000 entries; it takes"},
     {HOST "sources:\n", "  - {name: s%u, ipv4: 192.0.2.1}\n", "", 10000, "sources has 100000 entries; it takes"},
     {HOST "ingress:\n  listeners:\n", "    - {name: l%u, address: \"127.0.0.%u:25\"}\n", "", 16, "ingress.listeners has 160 entries"},

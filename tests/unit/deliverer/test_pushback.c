@@ -127,10 +127,10 @@ static void test_a_connection_that_is_deferred_at_mail_is_not_accepted_yet(void 
     (void)started(&w);
     (void)answer(&w, started(&w), deferred);
     (void)told(&w);
-    assert_int_equal(w.wants[0].accepted.n, 1);
+    assert_int_equal(w.wants[0].accepted, 1);
     assert_false(reply(&w, started(&w), DLV_SIGN_DELIVERED, USUAL));
     (void)told(&w);
-    assert_int_equal(w.wants[0].accepted.n, 2);
+    assert_int_equal(w.wants[0].accepted, 2);
     world_end(&w);
 }
 

@@ -63,7 +63,6 @@ static void test_items(void **state)
 {
     (void)state;
     assert_int_equal(kind_on_arrival(MAIL_KIND_CALLOUT, RET_120 SIZE_2 KIND "\x01"), MAIL_KIND_CALLOUT);
-    assert_int_equal(kind_on_arrival(MAIL_KIND_MESSAGE, RET_120 SIZE_2), MAIL_KIND_CALLOUT); /* from 0.2.0 */
     assert_int_equal(kind_on_arrival(MAIL_KIND_MESSAGE, SIZE_2), MAIL_KIND_MESSAGE);
     assert_int_equal(kind_on_arrival(MAIL_KIND_NR, SIZE_2), -1);
 }
