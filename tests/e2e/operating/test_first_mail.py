@@ -280,6 +280,7 @@ def test_an_edit_that_is_not_in_force(w):
 
 
 def test_a_pause_whose_cause_is_cured(w):
+    w.restart("deliverer")  # it would weigh the refusals against the results of earlier tests
     settings(delivery={"ipv6": False})(w)
     without(KEY, "TXT")(w)
     w.doctor()

@@ -158,6 +158,8 @@ static void try_item(const struct conf_item *item, unsigned reader)
     struct pr_buf yaml = {0};
     write_group(NULL, item, &yaml);
     pr_buf_char(&yaml, '\n');
+    if (item->type == CONF_SECRET) /* or a role would not miss the secrets of others */
+        pr_buf_str(&yaml, "separate_users: false\n");
     struct result r = load(reader, pr_buf_cstr(&yaml));
     bool needed = (pr_conf_lost_rule(item->path)->needed_by & reader) != 0;
     if (!says(&r, "cannot read \"/nonexistent/value\": not found") || (r.rc == PR_OK) == needed)
