@@ -45,7 +45,7 @@ static const struct row {
     {HOST "ingress: {auth: {logins: [", "{login: l%u, senders: [\"*\"]}, ", "]}}\n", 100000, "larger than 4194304 bytes"},
     {HOST "cluster:\n  nodes:\n", "    - {name: n%u.example.com, address: \"tcp://127.0.0.1:2%u0\"}\n", "", 32, "cluster.nodes has 320 entries"},
     {HOST "ingress:\n  dnsbl:\n", "    - {zone: z%u.example}\n", "", 64, "ingress.dnsbl has 640 entries"},
-    {HOST "providers:\n", "  - {name: p%u, domains: [d%u.example]}\n", "", 32, "providers has 320 entries"},
+    {HOST "provider_file: none\nproviders:\n", "  - {name: p%u, domains: [d%u.example]}\n", "", 32, "providers has 320 entries"},
     {HOST "ingress:\n  certificates:\n", "    - {name: c%u, certificate: /dev/null, key: /dev/null}\n", "", 64, "ingress.certificates has 640 entries"},
     {HOST "admin:\n  tokens:\n", "    - {name: t%u, role: viewer, token: \"%u-0123456789012345678901234567890123456789\"}\n", "", 1000,
      "admin.tokens has 10000 entries"},
