@@ -336,7 +336,7 @@ static void check_dnsbl(const struct conf_check *k)
         for (size_t j = 0; j < i; j++)
             if (is_same_list(d, &k->c->ingress.dnsbl[j]))
                 warn_at(k, place(k, "ingress.dnsbl[].zone", d), "give each entry its own replies",
-                           "%s counts twice for the same replies", d->zone);
+                        "%s counts twice for the same replies", d->zone);
     }
 }
 

@@ -20,8 +20,8 @@ static void check_clear(const struct conf_check *k)
     if (setting == NULL || (!pr_config_admin_has_tokens(k->c) && k->c->cluster.token == NULL))
         return;
     warn_at(k, place(k, origin(k, setting, NULL) != NULL ? setting : "admin.tokens", NULL),
-               "set admin.tls.certificate and admin.tls.key on every scheduler",
-               "tokens of the admin API cross the network in clear");
+            "set admin.tls.certificate and admin.tls.key on every scheduler",
+            "tokens of the admin API cross the network in clear");
 }
 
 void pr_conf_admin_tls_check(const struct conf_check *k)

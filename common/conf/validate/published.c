@@ -38,9 +38,9 @@ static void check_network(const struct conf_check *k, const struct pr_cidr *c, s
                 hidden ? "open relay: " : "", pr_buf_cstr(&text), shared);
     else if (hidden)
         warn_at(k, at, published_hint,
-                   "open relay if %s contains any pod or node: with ingress.exposure cluster, all clients have their "
-                   "addresses",
-                   pr_buf_cstr(&text));
+                "open relay if %s contains any pod or node: with ingress.exposure cluster, all clients have their "
+                "addresses",
+                pr_buf_cstr(&text));
     pr_buf_fini(&text);
 }
 

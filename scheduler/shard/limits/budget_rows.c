@@ -15,11 +15,8 @@ uint64_t sched_by_volume_day(struct replicas *r)
 
 struct quota_calendar sched_calendar_of(const struct pr_warmup *w, uint64_t by_volume_day)
 {
-    return (struct quota_calendar){.days = w->days,
-                                   .n_days = w->n_days,
-                                   .first_day = w->first_day,
-                                   .cap = w->cap,
-                                   .by_volume_day = by_volume_day};
+    return (struct quota_calendar){
+        .days = w->days, .n_days = w->n_days, .first_day = w->first_day, .cap = w->cap, .by_volume_day = by_volume_day};
 }
 
 bool sched_shard_copy_budget(void *data, const struct pr_row *row)

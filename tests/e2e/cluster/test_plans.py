@@ -130,9 +130,9 @@ def test_the_monthly_quota_and_the_bill(c):
     wait_until(lambda: heir.send() == "ok", 90, "the new holder sends", poll=0.2)
     assert heir.send() == "monthly_quota"
     wait_until(lambda: heir.usage()["accepted"] == 1, 30, heir.usage)
+    node = c.admin().get("/api/v1/status")["node"]  # with it in that header, a client can give the parameters of nodes
+    headers = {"Authorization": f"Bearer {heir.api.token}", "X-Postrider-For": node}
     for query in ("format=csv", "shards=3"):
-        # With that header, a client can give the parameters of nodes.
-        headers = {"Authorization": f"Bearer {heir.api.token}", "X-Postrider-For": c.admin().get("/api/v1/status")["node"]}
         status, text, _ = c.admin().request("GET", f"/api/v1/usage?{query}", None, headers)
         assert status == 200 and b"blog" not in text and t.id.encode() not in text
     c.customers.add_tenant("idle")

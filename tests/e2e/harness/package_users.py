@@ -96,7 +96,7 @@ def give(path, user):
 
 
 def take_over(data_dir):
-    """Root's `restore` and `join` give their files to the user `postrider`, or to `nobody`. OWNER stands for that one."""
+    """Root's `restore` and `join` give their files to the user `postrider`, or to `nobody`."""
     top = pathlib.Path(data_dir)
     for path in (top, top / "cluster", *top.glob("cluster/*")):
         if path.exists() and path.owner() in ("postrider", "nobody"):

@@ -190,7 +190,7 @@ def test_warm_up_against_plan(sample, sandbox):
     delivered, _, plan = sample.js(
         "Chart.getChart(document.querySelector('#warm-up canvas')).data.datasets.map(d => d.data.map(p => p.y))"
     )
-    (source,) = (s for s in sandbox.json("sources")["sources"] if s["source"] == "ip-new")
+    (source,) = (s for s in sandbox.json("sources") if s["source"] == "ip-new")
     budgets = source["warmup"][0]["plan"]
     assert plan[:11] == [None] * 11 and plan[12:] == budgets[12 : len(plan)] and len(plan) > 13
     assert all(0.6 * budgets[day] < delivered[day] <= 1.1 * budgets[day] for day in range(10))

@@ -218,7 +218,7 @@ def test_the_listener_is_closed_to_others(new):
         == errno.EACCES
     )
     Path(new.dir, "open.yaml").write_text(
-        f"ingress:\n  listeners: [{{name: x, kind: import, address: '127.0.0.1:2526'}}]\n"
+        "ingress:\n  listeners: [{name: x, kind: import, address: '127.0.0.1:2526'}]\n"
     )
     r = Cli(new).run("config", "check", "open.yaml", config=False)
     assert r.returncode == 1 and "must name the hosts" in r.stdout + r.stderr

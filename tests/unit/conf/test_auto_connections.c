@@ -36,7 +36,8 @@ static const struct {
     {"limits: [{destination: '*', connections_per_source: 70}]", "yahoo", 8, 560, 70},
     {"limits: [{destination: '*', connections_per_source: 7}]", "google", 0, 7, 7},
     {FIXED "limits: [{destination: '*', connections: auto}]", "orange", 8, 24, 3},
-    {FIXED "limits: [{destination: '*', connections: 5}, {destination: google, connections: auto}]", "google", 2, 100, 50},
+    {FIXED "limits: [{destination: '*', connections: 5}, {destination: google, connections: auto}]", "google", 2, 100,
+     50},
 };
 
 static void test_ceilings(void **state)
