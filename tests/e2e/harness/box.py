@@ -53,7 +53,7 @@ def sanitizer_env(directory, name, seed=SEED):
     env["ASAN_OPTIONS"] += ":malloc_context_size=" + os.environ.get("POSTRIDER_STACK_DEPTH", "30")
     env["ASAN_OPTIONS"] += ":detect_odr_violation=0:quarantine_size_mb=16"  # the first is for C++; fresh pages are costly
     env["UBSAN_OPTIONS"] = f"print_stacktrace=1:log_path={log_path}"
-    env["LSAN_OPTIONS"] = f"suppressions={leaks}:print_suppressions=0"
+    env["LSAN_OPTIONS"] = f"suppressions={leaks}:print_suppressions=0:" + os.environ.get("LSAN_OPTIONS", "")
     env["TSAN_OPTIONS"] = f"suppressions={races}:log_path={log_path}"
     env["TZ"] = "UTC"
     return env

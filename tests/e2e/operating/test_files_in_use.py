@@ -67,7 +67,8 @@ def hanging(folder):
             libc.umount2(folder.encode(), MNT_DETACH)
 
 
-def test_a_folder_of_certificates_that_hangs(box):
+def test_a_folder_of_certificates_that_hangs(box, monkeypatch):
+    monkeypatch.setenv("LSAN_OPTIONS", "detect_leaks=0")  # at the exit it would wait for the thread that hangs
     os.mkdir(folder := f"{box.dir}/tls")
     certificate, key = tls.make(folder)
     files = {"certificate": certificate, "key": key}
