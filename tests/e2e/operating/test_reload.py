@@ -2,6 +2,7 @@
 import os
 import socket
 
+import pytest
 import yaml
 
 from harness.box import ROLES
@@ -111,6 +112,7 @@ def test_log_level_changes(box):
     wait_until(lambda: [r for r in box.log("ingress").records() if r["level"] == "debug"], 10, "debug lines")
 
 
+@pytest.mark.one_user("these files name no data_dir, and a broker would make the default one on this machine")
 def test_bad_configuration_changes_nothing(box):
     box.start()
     good = open(box.config_path, encoding="utf-8").read()
