@@ -19,8 +19,9 @@
 enum {
     WIRE_VERSION = 1,        /* the version that we send */
     WIRE_VERSION_OLDEST = 1, /* the oldest version that we accept */
-    WIRE_FEATURE_LEVEL = 18,
+    WIRE_FEATURE_LEVEL = 19,
     WIRE_LEVEL_OLDEST = 18, /* the lowest that we run beside. Stored data may have any lower one */
+    WIRE_LEVEL_0_7 = 19,    /* all that 0.7.0 adds and 0.6.0 cannot understand */
 };
 
 /* For the operator, after the name of a process below WIRE_LEVEL_OLDEST. The problem outlasts its next greeting. */
