@@ -6,7 +6,7 @@
 #ifndef PR_NET_FAILURES_H
 #define PR_NET_FAILURES_H
 
-#include "common/net/problems.h"
+#include "common/net/causes.h"
 
 /* Only the next use shows whether a server is back. Without one, its failure is shown for this long. */
 enum { PR_FAILURE_KEPT_MS = 2 * 60 * 60 * 1000 };
@@ -17,6 +17,8 @@ struct pr_failure {
     const char *scope; /* NULL: no sweep ends it */
     uint64_t for_ms;   /* as for pr_problem */
     bool yields;       /* to another scope that has the same problem, and knows more about it */
+    uint64_t cause;    /* as pr_cause.id */
+    enum pr_severity severity;
 };
 __attribute__((format(printf, 3, 4))) void pr_failure(struct pr_log *log, struct pr_failure f, const char *format, ...);
 /* scope NULL: all. */

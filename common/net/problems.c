@@ -114,18 +114,29 @@ const char *pr_problem_runbook(const char *kind)
     return "docs/runbooks.md";
 }
 
+enum { CAUSES_MAX = 256, HALF_LIFE_MS = 3600 * 1000 };
+
+struct cause {
+    uint64_t id, until_ms, stopped; /* stopped: a part of pr_problems.mail */
+    enum pr_severity severity;
+    char text[PR_PROBLEM_TEXT_MAX + 1];
+};
+
 struct entry {
     enum pr_problem_kind kind;
-    uint64_t since_ms, until_ms; /* monotonic */
+    uint64_t since_ms; /* monotonic */
     const char *scope;
     bool marked;
     size_t subject_len;
-    char subject[PR_PROBLEM_SUBJECT_MAX], text[PR_PROBLEM_TEXT_MAX + 1];
+    char subject[PR_PROBLEM_SUBJECT_MAX];
+    struct cause *causes; /* oldest first */
+    size_t n_causes;
 };
 
 struct pr_problems {
     pthread_mutex_t lock;
-    _Atomic size_t n; /* so that busy threads need no lock while all is well */
+    _Atomic size_t n;                 /* so that busy threads need no lock while all is well */
+    _Atomic uint64_t mail, halved_ms; /* recent new messages */
     struct entry *entries[PR_PROBLEM_KIND_NR * PR_PROBLEMS_OF_KIND_MAX];
 };
 
@@ -136,10 +147,16 @@ struct pr_problems *pr_problems_new(void)
     return list;
 }
 
+static void free_entry(struct entry *e)
+{
+    pr_free(e->causes);
+    pr_free(e);
+}
+
 void pr_problems_free(struct pr_problems *list)
 {
     for (size_t i = 0; i < list->n; i++)
-        pr_free(list->entries[i]);
+        free_entry(list->entries[i]);
     pthread_mutex_destroy(&list->lock);
     pr_free(list);
 }
@@ -154,7 +171,19 @@ static void end_entry(struct pr_log *log, size_t i, uint64_t now_ms)
             PR_U("after_ms", now_ms - e->since_ms));
     for (list->n--; i < list->n; i++)
         list->entries[i] = list->entries[i + 1];
-    pr_free(e);
+    free_entry(e);
+}
+
+static void end_old_causes(struct pr_log *log, size_t i, uint64_t now_ms)
+{
+    struct entry *e = log->problems->entries[i];
+    size_t left = 0;
+    for (size_t k = 0; k < e->n_causes; k++)
+        if (e->causes[k].until_ms > now_ms && left++ != k)
+            e->causes[left - 1] = e->causes[k];
+    e->n_causes = left;
+    if (left == 0)
+        end_entry(log, i, now_ms);
 }
 
 /* Returns the time, with the lock held and without the problems that have run out. */
@@ -164,8 +193,7 @@ static uint64_t lock_list(struct pr_log *log)
     pthread_mutex_lock(&list->lock);
     uint64_t now_ms = pr_clock_now().mono.ms;
     for (size_t i = list->n; i-- > 0;)
-        if (list->entries[i]->until_ms <= now_ms)
-            end_entry(log, i, now_ms);
+        end_old_causes(log, i, now_ms);
     return now_ms;
 }
 
@@ -175,6 +203,28 @@ static size_t find(const struct pr_problems *list, enum pr_problem_kind kind, st
     while (i < list->n && (list->entries[i]->kind != kind || !pr_slice_eq(subject_of(list->entries[i]), subject)))
         i++;
     return i;
+}
+
+static struct cause *find_cause(const struct entry *e, uint64_t id)
+{
+    for (size_t i = 0; i < e->n_causes; i++)
+        if (e->causes[i].id == id)
+            return &e->causes[i];
+    return NULL;
+}
+
+/* Causes beyond the maximum share one place. So many are serious, and only time ends them. */
+static struct cause *note_cause(struct entry *e, const struct pr_failure *f)
+{
+    bool fits = e->n_causes < CAUSES_MAX || find_cause(e, f->cause) != NULL;
+    struct cause *c = find_cause(e, fits ? f->cause : 0);
+    if (c == NULL) {
+        e->causes = pr_realloc(e->causes, ++e->n_causes * sizeof *c);
+        c = &e->causes[e->n_causes - 1];
+        *c = (struct cause){.id = fits ? f->cause : 0};
+    }
+    c->severity = fits ? f->severity : PR_SERIOUS;
+    return c;
 }
 
 static bool has_room(const struct pr_problems *list, enum pr_problem_kind kind)
@@ -204,14 +254,15 @@ __attribute__((format(printf, 3, 0))) static void report(struct pr_log *log, str
     }
     if (i < list->n && (!f.yields || begins || list->entries[i]->marked)) {
         struct entry *e = list->entries[i];
-        (void)vsnprintf(e->text, sizeof e->text, format, ap);
-        e->until_ms = f.for_ms == 0 ? UINT64_MAX : now_ms + f.for_ms;
+        struct cause *c = note_cause(e, &f);
+        (void)vsnprintf(c->text, sizeof c->text, format, ap);
+        c->until_ms = f.for_ms == 0 ? UINT64_MAX : now_ms + f.for_ms;
         e->scope = f.scope;
         /* A thread that still has the old settings may report a server during a reload. Its next use tells again. */
         e->marked = e->marked && f.for_ms != 0;
         if (begins)
             pr_warn(log, "problem", PR_S("kind", pr_problem_kinds[kind]), PR_SL("subject", subject),
-                    PR_S("text", e->text));
+                    PR_S("text", c->text));
     }
     pthread_mutex_unlock(&list->lock);
 }
@@ -230,6 +281,15 @@ void pr_failure(struct pr_log *log, struct pr_failure f, const char *format, ...
     va_list ap;
     va_start(ap, format);
     report(log, f, format, ap);
+    va_end(ap);
+}
+
+void pr_cause(struct pr_log *log, struct pr_cause c, const char *format, ...)
+{
+    va_list ap;
+    va_start(ap, format);
+    report(log, (struct pr_failure){c.kind, c.subject, .for_ms = c.for_ms, .cause = c.id, .severity = c.severity},
+           format, ap);
     va_end(ap);
 }
 
@@ -275,6 +335,66 @@ void pr_problem_end(struct pr_log *log, enum pr_problem_kind kind, struct pr_sli
     pthread_mutex_unlock(&log->problems->lock);
 }
 
+void pr_cause_end(struct pr_log *log, enum pr_problem_kind kind, struct pr_slice subject, uint64_t id)
+{
+    if (log == NULL || log->problems == NULL || log->problems->n == 0)
+        return;
+    uint64_t now_ms = lock_list(log);
+    size_t i = find(log->problems, kind, pr_slice_head(subject, PR_PROBLEM_SUBJECT_MAX));
+    struct cause *c = i < log->problems->n ? find_cause(log->problems->entries[i], id) : NULL;
+    if (c != NULL) {
+        c->until_ms = now_ms;
+        end_old_causes(log, i, now_ms);
+    }
+    pthread_mutex_unlock(&log->problems->lock);
+}
+
+/* Only new mail ages the counts, so a share does not grow when retries are all that is left of a mailing. */
+static bool must_halve(const struct pr_problems *list, uint64_t now_ms)
+{
+    return list->mail >= 2ULL * PR_SHARE_SAMPLE && now_ms >= list->halved_ms + HALF_LIFE_MS;
+}
+
+void pr_causes_count_mail(struct pr_log *log, uint64_t stopped_by)
+{
+    if (log == NULL || log->problems == NULL)
+        return;
+    struct pr_problems *list = log->problems;
+    list->mail++;
+    if ((stopped_by == 0 || list->n == 0) && !must_halve(list, pr_clock_now().mono.ms))
+        return;
+    uint64_t now_ms = lock_list(log);
+    unsigned shift = must_halve(list, now_ms);
+    if (shift > 0) {
+        list->mail -= list->mail / 2;
+        list->halved_ms = now_ms;
+    }
+    for (size_t i = 0; i < list->n; i++)
+        for (struct cause *c = list->entries[i]->causes; c < list->entries[i]->causes + list->entries[i]->n_causes; c++)
+            c->stopped = (c->stopped >> shift) + (stopped_by != 0 && c->id == stopped_by);
+    pthread_mutex_unlock(&list->lock);
+}
+
+/* The cause that stops most mail speaks for all. */
+static void write_entry(const struct pr_problems *list, const struct entry *e, uint64_t now_ms, struct pr_buf *out)
+{
+    const struct cause *shown = e->causes;
+    uint64_t stopped = 0;
+    bool serious = false;
+    for (const struct cause *c = e->causes; c < e->causes + e->n_causes; c++) {
+        serious = serious || c->severity == PR_SERIOUS;
+        stopped += c->severity == PR_BY_SHARE ? c->stopped : 0;
+        shown = c->stopped >= shown->stopped ? c : shown;
+    }
+    char text[PR_PROBLEM_TEXT_MAX + 64];
+    (void)snprintf(text, sizeof text, e->n_causes == 1 ? "%s" : "%s (and %zu more like it)", shown->text,
+                   e->n_causes - 1);
+    bool warning = !serious && pr_severity_of_share(stopped, list->mail) == PR_WARNING;
+    pr_json(out,
+            J_OBJECT(NULL, J_STR("kind", pr_problem_kinds[e->kind]), J_UINT("age_ms", now_ms - e->since_ms),
+                     J_SLICE("subject", subject_of(e)), J_STR("text", text), J_IF(warning, J_BOOL("warning", true))));
+}
+
 static bool is_listed(const struct pr_problems *list, const struct entry *e)
 {
     bool of_hop = e->scope != NULL && strcmp(e->scope, PR_NEXT_HOP) == 0;
@@ -286,7 +406,7 @@ static bool is_listed(const struct pr_problems *list, const struct entry *e)
 
 void pr_problems_json(struct pr_log *log, struct pr_buf *out)
 {
-    enum { ESCAPED = 6, ENTRY_MAX = ESCAPED * (PR_PROBLEM_SUBJECT_MAX + PR_PROBLEM_TEXT_MAX) + 128 };
+    enum { ESCAPED = 6, ENTRY_MAX = ESCAPED * (PR_PROBLEM_SUBJECT_MAX + PR_PROBLEM_TEXT_MAX) + 256 };
     if (log == NULL || log->problems == NULL)
         return;
     uint64_t now_ms = lock_list(log);
@@ -295,9 +415,9 @@ void pr_problems_json(struct pr_log *log, struct pr_buf *out)
         const struct entry *e = log->problems->entries[i];
         if (!is_listed(log->problems, e))
             continue;
-        pr_json(out, J_IF(out->len == start, J_OPEN_ARRAY(NULL)),
-                J_OBJECT(NULL, J_STR("kind", pr_problem_kinds[e->kind]), J_UINT("age_ms", now_ms - e->since_ms),
-                         J_SLICE("subject", subject_of(e)), J_STR("text", e->text)));
+        if (out->len == start)
+            pr_json(out, J_OPEN_ARRAY(NULL));
+        write_entry(log->problems, e, now_ms, out);
     }
     pthread_mutex_unlock(&log->problems->lock);
     if (out->len > start)

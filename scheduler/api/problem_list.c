@@ -15,11 +15,13 @@ static void add_list(json_t *all, const char *role, struct pr_slice node, struct
     json_array_foreach (items, i, item) {
         const char *kind, *subject, *text;
         json_int_t age_ms;
+        json_t *warning = json_is_true(json_object_get(item, "warning")) ? json_true() : NULL;
         if (json_array_size(all) < LISTED_MAX && json_unpack(item, "{s:s,s:s,s:s,s:I}", "kind", &kind, "subject",
                                                              &subject, "text", &text, "age_ms", &age_ms) == 0)
-            (void)json_array_append_new(all, json_pack("{s:s,s:s%,s:s,s:s,s:s,s:I,s:s}", "role", role, "node", node.ptr,
-                                                       node.len, "kind", kind, "subject", subject, "text", text,
-                                                       "age_ms", age_ms, "runbook", pr_problem_runbook(kind)));
+            (void)json_array_append_new(all,
+                                        json_pack("{s:s,s:s%,s:s,s:s,s:s,s:I,s:s,s:o*}", "role", role, "node", node.ptr,
+                                                  node.len, "kind", kind, "subject", subject, "text", text, "age_ms",
+                                                  age_ms, "runbook", pr_problem_runbook(kind), "warning", warning));
     }
     json_decref(items);
 }

@@ -1,5 +1,7 @@
 #include "scheduler/node/notices.h"
 
+#include <string.h>
+
 #include "common/base/alloc.h"
 #include "scheduler/api/merge/merge.h"
 
@@ -73,11 +75,14 @@ json_t *sched_notices_next(struct notices *n, const struct notice_look *look, co
     size_t i;
     json_array_foreach (look->problems, i, p) {
         char *own = key_of(p);
-        (void)json_object_set(present, own, p);
+        if (json_object_get(present, own) == NULL || !pr_tree_flag(p, "warning"))
+            (void)json_object_set(present, own, p);
         pr_free(own);
     }
     json_object_foreach (present, key, p) {
-        if (add_time(n, key, "present", look) && body == NULL && json_object_get(n->told, key) == NULL)
+        const json_t *told = json_object_get(n->told, key);
+        bool is_news = told == NULL || (pr_tree_flag(told, "warning") && !pr_tree_flag(p, "warning"));
+        if (is_news && add_time(n, key, "present", look) && body == NULL)
             body = body_of(p, true, hostname);
         (void)json_object_del(json_object_get(n->times, key), "absent");
     }
@@ -100,9 +105,10 @@ void sched_notices_sent(struct notices *n, const json_t *body)
 {
     const json_t *problem = json_object_get(body, "problem");
     char *key = key_of(problem);
-    if (json_object_del(n->told, key) != 0) {
+    (void)json_object_del(n->told, key);
+    if (strcmp(pr_tree_text(body, "state"), "begun") == 0) {
         pr_tree_put(n->told, key, json_object());
-        sched_merge_take(json_object_get(n->told, key), problem, "kind subject role node");
+        sched_merge_take(json_object_get(n->told, key), problem, "kind subject role node warning");
     }
     (void)json_object_del(n->times, key);
     pr_free(key);

@@ -1,12 +1,13 @@
 #include "scheduler/reputation/blocks.h"
 
 #include "common/conf/delivery/pool_relay.h"
+#include "common/mail/site.h"
 #include "scheduler/reputation/core/health.h"
 
 struct block {
     struct pr_slice source;
-    const struct silence *shown; /* a provider's if there is one, and the oldest */
-    bool at_provider;
+    const struct silence *shown; /* a provider's or relay's if there is one, and the oldest */
+    bool serious;
     size_t places;
 };
 
@@ -16,7 +17,7 @@ static struct pr_slice place_of(const struct silence *x)
     return x->about == MAIL_SILENCE_DOMAIN ? pr_slice_cut(x->name, '/', &source) : x->destination;
 }
 
-static void report(const struct block *b, struct findings *out)
+static void report(const struct block *b, enum pr_severity elsewhere, struct findings *out)
 {
     struct pr_buf text = {0};
     if (b->source.len > 0)
@@ -27,7 +28,8 @@ static void report(const struct block *b, struct findings *out)
     if (b->places > 1)
         pr_buf_printf(&text, " and %zu more", b->places - 1);
     pr_buf_printf(&text, "; see `postrider backoff list`. The host said: %.*s", PR_SLICE_ARG(b->shown->reply));
-    sched_findings_add(out, b->source.len > 0 ? b->source : PR_SLICE_LIT("default address"), &text);
+    sched_findings_add(out, b->source.len > 0 ? b->source : PR_SLICE_LIT("default address"),
+                       b->serious ? PR_SERIOUS : elsewhere, &text);
 }
 
 static void report_relay(const struct silence *x, struct findings *out)
@@ -37,11 +39,12 @@ static void report_relay(const struct silence *x, struct findings *out)
                   "The relay %.*s takes no mail, so its share uses the rest of the pool, or waits. `postrider doctor "
                   "--source %.*s` tries it. Last failure: %.*s",
                   PR_SLICE_ARG(x->destination), PR_SLICE_ARG(x->name), PR_SLICE_ARG(x->reply));
-    sched_findings_add(out, x->name, &text);
+    sched_findings_add(out, x->name, PR_SERIOUS, &text);
 }
 
 /* A row outlives its back-off by a minute, which bridges the time until the next attempt is refused. */
-void sched_blocks_report(const struct pr_config *c, const struct silences *backoffs, struct findings *out)
+void sched_blocks_report(const struct pr_config *c, const struct silences *backoffs, enum pr_severity elsewhere,
+                         struct findings *out)
 {
     enum pr_blocked_at where = c->reputation.health.blocked;
     struct block blocks[PR_PROBLEMS_OF_KIND_MAX];
@@ -63,12 +66,13 @@ void sched_blocks_report(const struct pr_config *c, const struct silences *backo
         if (i == PR_PROBLEMS_OF_KIND_MAX)
             continue;
         struct block *b = &blocks[i];
+        bool serious = at_provider || (!pr_mail_is_site(x->destination) && pr_config_has_next_hop(c, x->destination));
         if (i == n)
-            blocks[n++] = (struct block){source, x, at_provider, 0};
-        else if (at_provider != b->at_provider ? at_provider : x->since_ms < b->shown->since_ms)
-            *b = (struct block){source, x, at_provider, b->places};
+            blocks[n++] = (struct block){source, x, serious, 0};
+        else if (serious != b->serious ? serious : x->since_ms < b->shown->since_ms)
+            *b = (struct block){source, x, serious, b->places};
         b->places++;
     }
     for (size_t i = 0; i < n; i++)
-        report(&blocks[i], out);
+        report(&blocks[i], elsewhere, out);
 }

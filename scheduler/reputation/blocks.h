@@ -6,6 +6,8 @@
 #include "scheduler/reputation/findings.h"
 #include "scheduler/state/silence.h"
 
-void sched_blocks_report(const struct pr_config *c, const struct silences *backoffs, struct findings *out);
+/* elsewhere: the severity of a source that is blocked at no relay or provider. */
+void sched_blocks_report(const struct pr_config *c, const struct silences *backoffs, enum pr_severity elsewhere,
+                         struct findings *out);
 
 #endif

@@ -2,7 +2,7 @@
 
 #include "common/base/alloc.h"
 
-void sched_findings_add(struct findings *f, struct pr_slice subject, struct pr_buf *text)
+void sched_findings_add(struct findings *f, struct pr_slice subject, enum pr_severity severity, struct pr_buf *text)
 {
     size_t i = 0;
     while (i < f->n && !pr_slice_eq_str(subject, f->items[i].subject))
@@ -11,7 +11,7 @@ void sched_findings_add(struct findings *f, struct pr_slice subject, struct pr_b
         f->items[f->n++].subject = pr_strndup(subject.ptr, subject.len);
     if (i < f->n) {
         f->items[i].found = true;
-        pr_problem(f->log, f->kind, subject, 0, "%s", pr_buf_cstr(text));
+        pr_cause(f->log, (struct pr_cause){f->kind, subject, .severity = severity}, "%s", pr_buf_cstr(text));
     }
     pr_buf_fini(text);
 }

@@ -3,7 +3,7 @@
 #ifndef PR_SCHEDULER_REPUTATION_FINDINGS_H
 #define PR_SCHEDULER_REPUTATION_FINDINGS_H
 
-#include "common/net/problems.h"
+#include "common/net/causes.h"
 
 struct findings {
     struct pr_log *log;
@@ -16,7 +16,7 @@ struct findings {
 };
 
 /* Frees the text. */
-void sched_findings_add(struct findings *f, struct pr_slice subject, struct pr_buf *text);
+void sched_findings_add(struct findings *f, struct pr_slice subject, enum pr_severity severity, struct pr_buf *text);
 /* Ends the problems that were not added since the last call. So a second call ends all, and frees everything. */
 void sched_findings_settle(struct findings *f);
 

@@ -17,6 +17,8 @@ struct reputation {
     struct findings blocked;
     struct follower follower; /* has no configuration while there is nothing to do */
 
+    _Atomic bool blocks_are_serious; /* those at no relay or provider */
+
     /* The thread's. */
     struct findings deferring, complaints, failing;
     unsigned failures;
@@ -46,7 +48,7 @@ static void note_result(struct reputation *r, int rc)
         pr_buf_printf(&text, "Bounce, deferral and complaint rates are not being checked: %s. Mail is sent as before.",
                       pr_strerror(rc));
     if (text.len > 0)
-        sched_findings_add(&r->failing, PR_SLICE_LIT("reputation"), &text);
+        sched_findings_add(&r->failing, PR_SLICE_LIT("reputation"), PR_SERIOUS, &text);
     sched_findings_settle(&r->failing);
 }
 
@@ -61,6 +63,7 @@ static int check(struct reputation *r, const struct pr_config *config)
     if (rc == 0) {
         sched_health_survey_deferrals(&s, &c->health, &r->deferring);
         sched_health_survey_complaints(&s, &c->health, &r->complaints);
+        r->blocks_are_serious = sched_health_survey_elsewhere(&s) == PR_SERIOUS;
         publish(r, sched_gauges_of(&s, &c->health, &totals,
                                    series < PR_METRICS_SERIES_MAX ? PR_METRICS_SERIES_MAX - series : 0));
     } else if (r->failures >= FAILURES_TOLERATED) {
@@ -99,8 +102,9 @@ void sched_reputation_second(struct reputation *r, struct pr_config *config, con
         return;
     bool leads = sched_replicas_leads(r->node.shards, 0);
     struct pr_config *wanted = leads && config->statistics.enabled ? config : NULL;
+    bool serious = !config->statistics.enabled || r->blocks_are_serious;
     if (leads)
-        sched_blocks_report(config, backoffs, &r->blocked);
+        sched_blocks_report(config, backoffs, serious ? PR_SERIOUS : PR_WARNING, &r->blocked);
     sched_findings_settle(&r->blocked);
     if (!sched_follower_tend(&r->follower, wanted, wanted != NULL))
         pr_problem(r->node.log, PR_PROBLEM_GUARD_FAILING, PR_SLICE_LIT("thread"), REST_MAX_MS,

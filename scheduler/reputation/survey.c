@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "common/base/alloc.h"
 #include "scheduler/reputation/core/health.h"
 
 enum { NOW_S = 15 * 60, HOUR_S = 3600, DAY_S = 24 * HOUR_S, ROWS_MAX = 200 };
@@ -65,7 +66,7 @@ void sched_health_survey_deferrals(const struct survey *s, const struct pr_conf_
                           "Mail for %" PRIu64 " recipients waits because the provider %.*s has asked us to back off "
                           "or cannot be reached; see `postrider backoff list`.",
                           held_back, PR_SLICE_ARG(name));
-            sched_findings_add(out, name, &text);
+            sched_findings_add(out, name, PR_SERIOUS, &text);
             continue;
         }
         if (!sched_health_is_deferring(c, now, usual))
@@ -76,13 +77,33 @@ void sched_health_survey_deferrals(const struct survey *s, const struct pr_conf_
             pr_buf_printf(&text, ", against %g%% in the week before",
                           sched_health_share(usual.deferred, usual.all) / 100.0);
         pr_buf_char(&text, '.');
-        sched_findings_add(out, name, &text);
+        sched_findings_add(out, name, PR_SERIOUS, &text);
     }
+}
+
+static uint64_t sum_of(const struct stats_result *r, enum stats_figure figure)
+{
+    uint64_t sum = 0;
+    for (size_t i = 0; i < r->n_rows; i++)
+        sum += r->rows[i]->total.of[figure];
+    return sum;
+}
+
+enum pr_severity sched_health_survey_elsewhere(const struct survey *s)
+{
+    const struct stats_result *now = &s->of[PROVIDERS_NOW];
+    uint64_t held_back = 0, recent = sum_of(&s->of[PROVIDERS_DAY], STATS_ACCEPTED);
+    if (recent < PR_SHARE_SAMPLE)
+        recent = PR_MAX(recent, sum_of(&s->of[PROVIDERS_USUAL], STATS_ACCEPTED));
+    for (size_t i = 0; i < now->n_rows; i++)
+        held_back += is_one_provider(now->rows[i]) ? 0 : now->rows[i]->total.of[STATS_HELD_BACK];
+    return pr_severity_of_share(held_back, recent);
 }
 
 static void find_complaints(const struct stats_result *r, enum stats_dimension d, const struct pr_conf_health *c,
                             struct findings *out)
 {
+    const uint64_t all = sum_of(r, STATS_DELIVERED);
     for (size_t i = 0; i < r->n_rows; i++) {
         const struct stats_row *row = r->rows[i];
         uint64_t complained = row->total.of[STATS_COMPLAINED], delivered = row->total.of[STATS_DELIVERED];
@@ -100,7 +121,9 @@ static void find_complaints(const struct stats_result *r, enum stats_dimension d
             share >= COMPLAINTS_LIMIT     ? "It has reached Gmail's limit of 0.3%."
             : share >= COMPLAINTS_ADVISED ? "Gmail asks for less than 0.1%, and its limit is 0.3%."
                                           : "Gmail asks for less than 0.1%.");
-        sched_findings_add(out, pr_buf_slice(&subject), &text);
+        bool at_provider = d == STATS_PROVIDER && is_one_provider(row);
+        sched_findings_add(out, pr_buf_slice(&subject), at_provider ? PR_SERIOUS : pr_severity_of_share(delivered, all),
+                           &text);
         pr_buf_fini(&subject);
     }
 }

@@ -21,6 +21,8 @@ struct survey {
 PR_MUST_USE int sched_health_survey_read(struct stage *zero, uint64_t now_s, struct survey *ret);
 void sched_health_survey_fini(struct survey *s);
 void sched_health_survey_deferrals(const struct survey *s, const struct pr_conf_health *c, struct findings *out);
+/* By the share of recent mail that back-offs hold back outside the providers. */
+enum pr_severity sched_health_survey_elsewhere(const struct survey *s);
 void sched_health_survey_complaints(const struct survey *s, const struct pr_conf_health *c, struct findings *out);
 
 #endif

@@ -45,11 +45,11 @@ static json_t *named(const char *before, const json_t *list, const char *member)
     return result;
 }
 
-/* Nothing fails yet, so these leave the health good. */
+/* Nothing fails yet, or only a small share of the mail, so these leave the health good. */
 static bool is_warning(const json_t *problem)
 {
     static const char *const kinds[] = {"master_key_unsaved", "certificate_expiring", "single_sender"};
-    return PR_IS_ONE_OF(pr_slice_str(pr_tree_text(problem, "kind")), kinds);
+    return pr_tree_flag(problem, "warning") || PR_IS_ONE_OF(pr_slice_str(pr_tree_text(problem, "kind")), kinds);
 }
 
 static void add_problem(json_t *list, const char *kind, const char *subject, json_t *text)

@@ -103,6 +103,43 @@ static void a_reload_ends_the_failure_of_a_removed_server(void **state)
     assert_non_null(strstr(listed(h), "/etc/users"));
 }
 
+static void refuses(struct heard *h, uint64_t id, unsigned messages)
+{
+    const struct pr_cause c = {PR_PROBLEM_MAIL_REFUSED, PR_SLICE_LIT("others"), id, .severity = PR_BY_SHARE};
+    pr_cause(&h->log, c, "firm %u", (unsigned)id);
+    while (messages-- > 0)
+        pr_causes_count_mail(&h->log, id);
+}
+
+static bool is_warning(struct heard *h) { return strstr(listed(h), "\"warning\":true") != NULL; }
+
+static void a_shared_problem_ends_with_its_last_cause(void **state)
+{
+    struct heard *h = *state;
+    refuses(h, 1, 1);
+    refuses(h, 2, 2);
+    assert_non_null(strstr(listed(h), "firm 2 (and 1 more like it)"));
+    pr_cause_end(&h->log, PR_PROBLEM_MAIL_REFUSED, PR_SLICE_LIT("others"), 2);
+    assert_non_null(strstr(listed(h), "\"firm 1\""));
+    assert_string_equal(pr_buf_cstr(&h->lines), "problem;");
+    pr_cause_end(&h->log, PR_PROBLEM_MAIL_REFUSED, PR_SLICE_LIT("others"), 1);
+    assert_string_equal(pr_buf_cstr(&h->lines), "problem;problem_ended;");
+}
+
+static void severity_follows_the_share_of_all_causes(void **state)
+{
+    struct heard *h = *state;
+    refuses(h, 1, 5);
+    assert_false(is_warning(h));
+    for (int i = 0; i < 95; i++)
+        pr_causes_count_mail(&h->log, i % 2 == 0 ? 0 : 99);
+    assert_true(is_warning(h));
+    refuses(h, 2, 6);
+    assert_false(is_warning(h));
+    pr_cause_end(&h->log, PR_PROBLEM_MAIL_REFUSED, PR_SLICE_LIT("others"), 1);
+    assert_true(is_warning(h));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -110,6 +147,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_problem_runs_out, set_up, tear_down),
         cmocka_unit_test_setup_teardown(one_kind_leaves_room_for_the_others, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_reload_ends_the_failure_of_a_removed_server, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_shared_problem_ends_with_its_last_cause, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(severity_follows_the_share_of_all_causes, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -17,6 +17,8 @@ static const char *problems_of(char step)
         return "[" KEY("a/1") "]";
     case 'b':
         return "[" KEY("a/2") "," KEY("b/1") "]";
+    case 'w':
+        return "[{\"kind\":\"load_failed\",\"subject\":\"key\",\"warning\":true}]";
     case 'd':
         return "[{\"kind\":\"node_down\",\"subject\":\"a\"}]";
     default:
@@ -69,6 +71,12 @@ static void a_silent_machine_ends_nothing(void **state)
     replay("aaaddddaaa...", "..b.........e");
 }
 
+static void a_warning_that_becomes_serious_is_told_again(void **state)
+{
+    (void)state;
+    replay("wwwwaaawwwaaa...", "..b...b........e");
+}
+
 static void foreign_text_stays_text(void **state)
 {
     (void)state;
@@ -90,6 +98,7 @@ int main(void)
         cmocka_unit_test(flapping_is_told_once),
         cmocka_unit_test(other_reporters_are_the_same_problem),
         cmocka_unit_test(a_silent_machine_ends_nothing),
+        cmocka_unit_test(a_warning_that_becomes_serious_is_told_again),
         cmocka_unit_test(foreign_text_stays_text),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
