@@ -1,21 +1,49 @@
 #include "scheduler/events/event_traits.h"
 
 #include "common/base/scan.h"
+#include "common/conf/delivery/pool_relay.h"
 #include "common/delivery/replies/pattern.h"
 #include "common/mail/address.h"
 #include "common/mail/mentions.h"
 #include "common/mail/mime/signers.h"
+#include "common/mail/routing_key.h"
 
 /* Nobody was asked. */
-static bool lacks_our_key(const struct event *e)
+static bool is_our_fault(const struct event *e)
 {
-    return e->kind == MAIL_EVENT_DEFERRED && e->code == 0 && pr_slice_starts(e->diagnostic, PR_SLICE_LIT("DKIM: "));
+    return e->kind == MAIL_EVENT_DEFERRED && e->code == 0 &&
+           (pr_slice_starts(e->diagnostic, PR_SLICE_LIT("DKIM: ")) || pr_slice_eq_str(e->enhanced, "4.3.5"));
+}
+
+static bool is_among(struct pr_slice remote, const struct pr_conf_route *hops, size_t n)
+{
+    struct pr_slice rest, host = pr_slice_cut(remote, ' ', &rest);
+    if (pr_slice_starts(host, PR_SLICE_LIT("[")))
+        host = pr_slice_cut(pr_slice_from(host, 1), ']', &rest);
+    for (size_t i = 0; i < n && host.len > 0; i++)
+        if (pr_slice_ieq(host, pr_slice_str(hops[i].next_hop.host)))
+            return true;
+    return false;
+}
+
+/* The next hop of a single domain's route stands for that domain, and is no relay in this sense. */
+static bool has_failed_at_relay(const struct pr_config *c, const struct event *e)
+{
+    if (c == NULL || (e->kind != MAIL_EVENT_DEFERRED && (e->kind != MAIL_EVENT_BOUNCED || e->code == 0)))
+        return false;
+    const struct pr_conf_route *r = pr_config_route(c, e->way);
+    bool any_domain = pr_slice_eq_str(pr_slice_str(r->domain), "*") || pr_mail_key_transport(e->way).len > 0;
+    return pr_config_pool_relay(c, e->source) != NULL || (r->kind != PR_ROUTE_MX && any_domain) ||
+           is_among(e->remote, r->fallback, r->n_fallback) || is_among(e->remote, r->when_blocked, r->n_when_blocked) ||
+           is_among(e->remote, c->delivery.fallback_relays, c->delivery.n_fallback_relays);
 }
 
 struct pr_slice sched_event_provider(const struct pr_replies *rules, const struct event *e)
 {
-    if (rules == NULL || e->recipient.len == 0 || pr_conf_is_filter(e->way) || lacks_our_key(e))
+    if (rules == NULL || e->recipient.len == 0 || pr_conf_is_filter(e->way) || is_our_fault(e))
         return PR_SLICE_LIT("");
+    if (has_failed_at_relay(pr_replies_config(rules), e))
+        return pr_provider_of(rules, PR_SLICE_LIT(""), e->remote);
     /* Anybody can name a host in a report. */
     struct pr_slice remote = e->kind >= MAIL_EVENT_BOUNCED_LATER ? e->delivered_to : e->remote;
     return pr_provider_of(rules, pr_domain_of(e->recipient), remote);

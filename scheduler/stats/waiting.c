@@ -68,6 +68,9 @@ static void count_like(struct census *k, const struct fsm_row *row, uint64_t rec
     if (o.names.of[STATS_PROVIDER].len == 0)
         o.names.of[STATS_PROVIDER] = pr_provider_of_destination(k->c->rules, k->destination);
     o.counts[STATS_HELD_BACK] = is_held_back(k, &job.group, &e, o.names.of[STATS_PROVIDER]) ? recipients : 0;
+    if (o.counts[STATS_HELD_BACK] == 0 && o.names.of[STATS_PROVIDER].len == 0) /* no relay holds it back */
+        o.names.of[STATS_PROVIDER] =
+            sched_event_provider(k->c->rules, &(struct event){.recipient = e.recipient, .way = e.way});
     if (tenure_date_of_message(row->msg_id) < sched_tenure_cached_ms(&k->tenures, envelope.tenant))
         o.names.of[STATS_TENANT] = sched_stats_former_name(envelope.tenant, &k->name);
     sched_stats_tally_outcome(&k->tally, &o);
