@@ -378,6 +378,17 @@ static uint64_t waiting_of(const struct destination *d)
 
 static uint64_t scheduled_of(const struct destination *d) { return PR_MIN(d->later, waiting_of(d)); }
 
+/* 0: some mail is due, or none waits for a pause or a back-off. */
+static uint64_t paused_until_ms(const struct destination *d, const struct reply_seen *pause)
+{
+    const struct silence *x = d->asked;
+    if (d->ready + d->inflight > 0 || waiting_of(d) == 0 || d->suspended_ms > 0)
+        return 0;
+    if (x != NULL && x->heed.how == MAIL_HEED_WAIT && x->about != MAIL_SILENCE_ALERT && x->about != MAIL_SILENCE_RECIPIENT)
+        return x->until_ms;
+    return pause == NULL ? 0 : PR_MAX(pause->at_ms, d->next_due_ms == UINT64_MAX ? 0 : d->next_due_ms);
+}
+
 /* The largest number of connections that the configuration and overrides allow now. */
 static uint32_t allowed(const struct view *v, const struct destination *d)
 {
@@ -426,7 +437,7 @@ static void write_if_due(struct why w, struct pr_buf *b)
 }
 
 static void write_why(const struct view *v, const struct destination *d, const struct suspension *s,
-                      const struct replies *r, struct pr_buf *b)
+                      const struct replies *r, const struct reply_seen *pause, struct pr_buf *b)
 {
     struct pr_buf text = {0};
     bool others = d->n_apart > 0 && d->n_apart < d->paths.n;
@@ -461,6 +472,8 @@ static void write_why(const struct view *v, const struct destination *d, const s
         .limited_unanswered = d->limited_unanswered,
         .asked = d->asked,
         .last_error = last_failure(d, r, true),
+        .pause = pause == NULL ? PR_SLICE_LIT("") : pr_slice(pause->text, pause->len),
+        .paused = paused_until_ms(d, pause) != 0,
         .unproven = d->per_hour == 0,
         .no_deliverer = v->no_deliverer,
         .lost = d->n_lost == d->ready ? d->lost : NULL,
@@ -521,17 +534,25 @@ static void write_silences(const struct view *v, struct pr_slice name, struct pr
     pr_buf_fini(&list);
 }
 
-static void write_pauses(const struct view *v, const char *name, struct pr_buf *b)
+/* Returns the one that ends last; NULL: all have ended. */
+static const struct reply_seen *read_pauses(const struct view *v, const char *name, struct replies *ret)
 {
-    struct replies pauses;
     struct pr_arena arena = {0};
-    sched_dest_replies(v->n, pr_arena_format(&arena, "%s" REPLIES_OF_PAUSES, name), &pauses);
+    const struct reply_seen *last = NULL;
+    sched_dest_replies(v->n, pr_arena_format(&arena, "%s" REPLIES_OF_PAUSES, name), ret);
+    pr_arena_fini(&arena);
+    for (const struct reply_seen *p = ret->seen; p < ret->seen + ret->n; p++)
+        last = p->at_ms > (last == NULL ? v->now_ms : last->at_ms) ? p : last;
+    return last;
+}
+
+static void write_pauses(const struct view *v, const struct replies *pauses, struct pr_buf *b)
+{
     pr_json(b, J_OPEN_ARRAY("pauses"));
-    for (const struct reply_seen *p = pauses.seen; p < pauses.seen + pauses.n; p++)
+    for (const struct reply_seen *p = pauses->seen; p < pauses->seen + pauses->n; p++)
         if (p->at_ms > v->now_ms)
             pr_json(b, J_OBJECT(NULL, J_SLICE("text", pr_slice(p->text, p->len)), J_UINT("next_probe_ms", p->at_ms)));
     pr_json(b, J_CLOSE_ARRAY);
-    pr_arena_fini(&arena);
 }
 
 static void write_destination(const struct view *v, const struct destination *d, bool all, struct pr_buf *b)
@@ -540,6 +561,8 @@ static void write_destination(const struct view *v, const struct destination *d,
     const struct suspension *s = suspension_of(v, pr_slice_str(d->name));
     sched_dest_replies(v->n, pr_slice_str(d->name), r);
     struct pr_slice error = last_failure(d, r, false);
+    struct replies pauses;
+    const struct reply_seen *pause = read_pauses(v, d->name, &pauses);
     uint64_t until_ms = s != NULL ? s->until_ms : d->suspended_ms > 0 ? v->now_ms + d->suspended_ms : UINT64_MAX;
     pr_json(b, J_OPEN_OBJECT(NULL), J_STR("destination", d->name), J_UINT("ready", waiting_of(d) - scheduled_of(d)),
             J_UINT("scheduled", scheduled_of(d)), J_UINT("inflight", d->inflight), J_UINT("held", d->held), J_UINT("suspended", d->stopped),
@@ -559,8 +582,9 @@ static void write_destination(const struct view *v, const struct destination *d,
     sched_dest_replies_write(r, all, b);
     if (all)
         write_silences(v, pr_slice_str(d->name), b);
-    write_pauses(v, d->name, b);
-    write_why(v, d, s, r, b);
+    write_pauses(v, &pauses, b);
+    pr_json(b, J_IF(paused_until_ms(d, pause) != 0, J_UINT("paused_until_ms", paused_until_ms(d, pause))));
+    write_why(v, d, s, r, pause, b);
     pr_json(b, J_CLOSE_OBJECT);
     pr_free(r);
 }

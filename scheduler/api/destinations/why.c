@@ -142,6 +142,12 @@ static void say_probe(const struct why *w, struct pr_buf *out)
     put_error(w, out);
 }
 
+static void say_paused(const struct why *w, struct pr_buf *out)
+{
+    pr_buf_printf(out, "Delivery is paused%s%.*s", w->pause.len > 0 ? ": " : "", PR_SLICE_ARG(w->pause));
+    put_error(w, out);
+}
+
 static void say_slowed(const struct why *w, struct pr_buf *out)
 {
     pr_buf_printf(out, "After failures only %u of the %u connections (", w->window, w->limit);
@@ -392,6 +398,7 @@ static bool is_spent(const struct why *w) { return is_lost(w) && w->lost->spent 
 static bool is_dead(const struct why *w) { return strcmp(w->state, "suspended") == 0; }
 static bool is_probed(const struct why *w) { return strcmp(w->state, "probe") == 0; }
 static bool is_due(const struct why *w) { return w->ready + w->more > 0; }
+static bool is_paused(const struct why *w) { return w->paused && w->ready == 0; }
 static bool is_slowed(const struct why *w) { return strcmp(w->state, "normal") != 0 && !w->some_normal && is_due(w) && w->window < w->limit; }
 static bool is_full(const struct why *w) { return is_due(w) && w->limit > 0 && w->connections >= w->limit; }
 static bool is_rated(const struct why *w) { return is_due(w) && w->rated && rate_of(w).count != 0 && (w->asked == NULL || w->asked->about > MAIL_SILENCE_SITE); }
@@ -439,7 +446,8 @@ enum wait_reason sched_why_write(const struct why *w, struct pr_buf *out)
         {is_limited, say_limited, WAIT_TENANT_LIMIT},    {is_empty, say_empty, WAIT_NONE},
         {is_alone, say_no_deliverer, WAIT_NO_DELIVERER}, {is_spent, say_spent, WAIT_WARMUP},
         {is_lost, say_lost, WAIT_NO_SOURCE},             {is_dead, say_dead, WAIT_BACKOFF},
-        {is_probed, say_probe, WAIT_BACKOFF},            {is_learned, say_learned, WAIT_THROTTLED},
+        {is_probed, say_probe, WAIT_BACKOFF},            {is_paused, say_paused, WAIT_BACKOFF},
+        {is_learned, say_learned, WAIT_THROTTLED},
         {is_network, say_network, WAIT_THROTTLED},       {is_slowed, say_slowed, WAIT_THROTTLED},
         {is_source_full, say_source_full, WAIT_LIMIT},   {is_full, say_full, WAIT_LIMIT},
         {is_rated, say_rate, WAIT_LIMIT},                {is_learning, say_learning, WAIT_DELIVERING},

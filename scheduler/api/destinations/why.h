@@ -37,6 +37,8 @@ struct why {
     const struct cust_tenant *stored;          /* what the cluster has stored for that tenant; or NULL */
     const struct silence *asked;               /* of what the host has asked for and the state does not show, what ends last; or NULL */
     struct pr_slice last_error;
+    struct pr_slice pause; /* the mail that waits for a probe; or empty */
+    bool paused;           /* all its mail waits for that, or for `asked` */
     bool no_deliverer;
     bool unproven; /* none of its latest attempts has delivered */
     /* A source suspended after failures at this destination; `state` is that of the other sources. NULL: none. */

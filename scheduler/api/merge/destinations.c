@@ -51,8 +51,25 @@ static void add_destination(json_t *into, const json_t *part)
     pr_buf_fini(&outcomes);
 }
 
-static void estimate_end(json_t *d)
+/* No gate knows of a pause. Every time that is shown for it is its one end. */
+static void show_pause(json_t *d)
 {
+    json_t *until = json_object_get(d, "paused_until_ms"), *pause;
+    size_t i;
+    if (json_integer_value(until) != 0 && pr_tree_number(d, "inflight") == 0 &&
+        pr_tree_number(d, "suspended_until_ms") == 0 && !json_is_object(json_object_get(d, "suspension"))) {
+        pr_tree_put(d, "state", json_string("paused"));
+        (void)json_object_set(d, "suspended_until_ms", until);
+        (void)json_object_set(d, "next_due_ms", until);
+        json_array_foreach (json_object_get(d, "pauses"), i, pause)
+            (void)json_object_set(pause, "next_probe_ms", until);
+    }
+    (void)json_object_del(d, "paused_until_ms");
+}
+
+static void finish_destination(json_t *d)
+{
+    show_pause(d);
     json_int_t per_hour = pr_tree_number(d, "per_hour"),
                due = pr_tree_number(d, "ready") + pr_tree_number(d, "inflight");
     if (per_hour > 0 && due > 0)
@@ -61,12 +78,13 @@ static void estimate_end(json_t *d)
 
 static const struct merge reply = {.sum = "count", .most = "at_ms"};
 const struct merge sched_merge_destination = {.sum = "ready scheduled inflight held suspended",
+                                              .most = "paused_until_ms",
                                               .more = add_destination,
                                               .rows = "replies",
                                               .key = "code outcome text",
                                               .row = &reply,
                                               .order = "-at_ms",
-                                              .finish = estimate_end};
+                                              .finish = finish_destination};
 
 static int by_mail(const json_t *a, const json_t *b, const char *then)
 {
