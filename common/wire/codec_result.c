@@ -28,6 +28,7 @@ static void put_result(struct wire_encoder *e, const struct wire_result *r, Post
     p->duration_ms = r->duration_ms;
     p->hold = r->hold;
     p->source_refused = r->source_refused;
+    p->source_slow = r->source_slow;
     p->again_ms = r->again_ms;
 }
 
@@ -36,10 +37,11 @@ static void results_encode(struct wire_encoder *e, const struct wire_msg *m, Pos
     Postrider__Results *p = frame->results;
     p->shard = m->results.shard;
     p->term = m->results.term;
-    p->n_items = m->results.n;
-    p->items = PB_ARRAY(e->arena, Postrider__Result, postrider__result__init, m->results.n);
+    Postrider__Result **items = PB_ARRAY(e->arena, Postrider__Result, postrider__result__init, m->results.n);
+    *(m->results.interim ? &p->n_interim : &p->n_items) = m->results.n;
+    *(m->results.interim ? &p->interim : &p->items) = items;
     for (size_t i = 0; i < m->results.n; i++)
-        put_result(e, &m->results.items[i], p->items[i]);
+        put_result(e, &m->results.items[i], items[i]);
 }
 
 static int get_rcpts(struct wire_decoder *d, const Postrider__Result *p, struct wire_result *r)
@@ -81,6 +83,7 @@ static int get_result(struct wire_decoder *d, const Postrider__Result *p, struct
     r->duration_ms = p->duration_ms;
     r->hold = p->hold;
     r->source_refused = p->source_refused;
+    r->source_slow = p->source_slow;
     r->again_ms = p->again_ms;
     return 0;
 }
@@ -88,11 +91,14 @@ static int get_result(struct wire_decoder *d, const Postrider__Result *p, struct
 static int results_decode(struct wire_decoder *d, const Postrider__Frame *frame, struct wire_msg *m)
 {
     const Postrider__Results *p = frame->results;
-    WIRE_CHECK(p->n_items <= WIRE_BATCH_MAX, PR_ETOOBIG);
-    struct wire_result *items = pr_arena_zalloc(d->arena, p->n_items * sizeof *items);
-    for (size_t i = 0; i < p->n_items; i++)
-        WIRE_TRY(get_result(d, p->items[i], &items[i]));
-    m->results = (struct wire_results){p->shard, p->term, items, p->n_items};
+    const bool interim = p->n_interim > 0;
+    const size_t n = p->n_items + p->n_interim;
+    WIRE_CHECK(n <= WIRE_BATCH_MAX, PR_ETOOBIG);
+    WIRE_CHECK(!interim || p->n_items == 0, PR_EPARSE);
+    struct wire_result *items = pr_arena_zalloc(d->arena, n * sizeof *items);
+    for (size_t i = 0; i < n; i++)
+        WIRE_TRY(get_result(d, interim ? p->interim[i] : p->items[i], &items[i]));
+    m->results = (struct wire_results){p->shard, p->term, items, n, interim};
     return 0;
 }
 

@@ -380,6 +380,7 @@ struct wire_result {
     uint32_t duration_ms;
     bool hold;              /* the message is to wait for an operator */
     bool source_refused;    /* the host does not want this source: another one may get further */
+    bool source_slow;       /* this source or relay is throttled or fails: transactional mail should take another */
     uint64_t again_ms;      /* the host wants mail of this sender or tenant again after this time; 0: it has not said so */
 };
 /* A deliverer reports this diagnostic, without a code, if it crashed each time it worked on a message. The message then
@@ -391,6 +392,7 @@ struct wire_results {
     uint64_t term; /* term in which the job was received */
     struct wire_result *items;
     size_t n;
+    bool interim; /* deferrals after which the jobs go on. They are only counted, and are sent once */
 };
 struct wire_refs { /* RESULT_ACK, CANCEL */
     uint32_t shard;

@@ -25,6 +25,8 @@
  *   proxy_back         info   source proxy                         the proxy works again
  *   proxy_address      warn   source proxy local                   the proxy connects from an address that the source does not have
  *   proxy_hangs_up     warn   source proxy                         several hosts in a row end the connection before the greeting
+ *   not_tried          info   id rcpt dest source reason           the mail waits, and the host was not asked
+ *   trying_again       info   id nrcpts dest remote stage reply    a deferral, after which the deliverer tries again at once
  *   lane_up            info   lane session                         the scheduler has registered the lane
  *   lane_lost          warn   lane                                 the scheduler is silent, or messages were lost: a new session begins
  *   goodbye_unanswered warn   lane                                 it stops without the answer of a shard, whose mail may wait for queue.hold_time
@@ -42,6 +44,8 @@
 #define PR_DELIVERER_SHELL_EVENTS_H
 
 #define EV_DELIVERY "delivery"
+#define EV_NOT_TRIED "not_tried"
+#define EV_TRYING_AGAIN "trying_again"
 #define EV_CALLOUT "callout"
 #define EV_CONNECTION_FAILED "connection_failed"
 #define EV_TLS_FALLBACK "tls_fallback"

@@ -4,12 +4,13 @@
 #include "common/base/alloc.h"
 #include "common/conf/delivery/pool_relay.h"
 #include "common/delivery/replies/provider.h"
-#include "common/net/problems.h"
+#include "common/net/causes.h"
 #include "deliverer/nexthop/published.h"
 #include "deliverer/shell/report.h"
+#include "deliverer/shell/link/link.h"
 #include "deliverer/shell/link/outages.h"
 
-enum { BOTTLENECK_PROBLEM_MS = 15000 };
+enum { BOTTLENECK_PROBLEM_MS = 15000, REFUSAL_PROBLEM_MS = 2 * 3600 * 1000 };
 
 static const char *const statuses[MAIL_OUTCOME_NR] = {
     [MAIL_OUTCOME_DELIVERED] = "delivered", [MAIL_OUTCOME_TEMP] = "deferred",   [MAIL_OUTCOME_PERM] = "bounced",
@@ -63,19 +64,22 @@ static unsigned provider_of(const struct dlv_worker *w, const struct dlv_dest *d
     return pr_provider_label(w->set->config, w->node->metrics, dlv_dest_name(dest));
 }
 
-static unsigned provider_of_job(const struct dlv_worker *w, const struct job *job)
+/* What a relay refuses has never reached the recipient's provider. */
+static unsigned provider_of_job(const struct dlv_worker *w, const struct job *job, enum mail_outcome outcome)
 {
     const struct pr_config *c = w->set->config;
     struct pr_slice name = job->group.domain;
-    if (pr_config_pool_relay(c, dlv_dest_pool(job->core.dest)) == NULL)
+    if (outcome != MAIL_OUTCOME_DELIVERED || pr_config_pool_relay(c, dlv_dest_pool(job->core.dest)) == NULL)
         return provider_of(w, job->core.dest);
     if (pr_config_provider(c, name) == NULL)
         name = pr_provider_of(w->set->replies, name, PR_SLICE_LIT(""));
     return pr_provider_label(c, w->node->metrics, name);
 }
 
-static void count(struct dlv_worker *w, const struct dlv_result *r, unsigned provider, unsigned pool)
+static void count(struct dlv_worker *w, const struct job *job, const struct dlv_result *r)
 {
+    unsigned provider = provider_of_job(w, job, r->outcome);
+    unsigned pool = pr_pool_label(w->set->config, w->node->metrics, dlv_dest_pool(job->core.dest));
     struct pr_slice e = r->enhanced;
     unsigned class_ = e.len > 0 ? (unsigned)(e.ptr[0] - '0') : 4, subject = 0;
     if (e.len >= 5 && e.ptr[1] == '.' && e.ptr[3] == '.' && pr_is_digit(e.ptr[2]))
@@ -93,6 +97,97 @@ static void report_callout(struct dlv_worker *w, const struct job *job)
             PR_U("code", r->code), PR_SL("enh", r->enhanced), PR_SL("reply", r->diagnostic));
 }
 
+static uint64_t cause_of(const struct job *job)
+{
+    return pr_hash(dlv_dest_name(job->core.dest), pr_hash(dlv_dest_pool(job->core.dest), 0));
+}
+
+/* The list of problems is short, and small domains must not fill it. */
+static struct pr_slice subject_of(const struct job *job, bool always_serious)
+{
+    return always_serious ? dlv_dest_name(job->core.dest) : PR_SLICE_LIT("other destinations");
+}
+
+void dlv_report_refusing(const struct dlv_worker *w, const struct job *job, bool always_serious, struct pr_slice reply)
+{
+    const struct pr_cause c = {PR_PROBLEM_MAIL_REFUSED, subject_of(job, always_serious), cause_of(job),
+                               REFUSAL_PROBLEM_MS, always_serious ? PR_SERIOUS : PR_BY_SHARE};
+    pr_cause(w->node->log, c, "%.*s refuses message after message, and that mail stays queued. Last reply: %.*s",
+             PR_SLICE_ARG(dlv_dest_name(job->core.dest)), PR_SLICE_ARG(reply));
+}
+
+void dlv_report_accepting(const struct dlv_worker *w, const struct job *job)
+{
+    pr_cause_end(w->node->log, PR_PROBLEM_MAIL_REFUSED, subject_of(job, true), cause_of(job));
+    pr_cause_end(w->node->log, PR_PROBLEM_MAIL_REFUSED, subject_of(job, false), cause_of(job));
+}
+
+/* Each message counts once for the severity of problems: when it has no earlier result. */
+static void count_if_new(const struct dlv_worker *w, const struct job *job, size_t i)
+{
+    if (job->attempt == 1 && job->group.rcpts[i].diagnostic.len == 0)
+        pr_causes_count_mail(w->node->log, job->mail.results[i].outcome == MAIL_OUTCOME_TEMP ? cause_of(job) : 0);
+}
+
+static void send_interim(struct conn *c, const struct job *job, struct wire_result r)
+{
+    r.ref = (struct wire_attempt_ref){job->core.ref.msg_id, job->core.ref.group, job->core.ref.attempt_id};
+    r.source = dlv_dest_pool(job->core.dest);
+    if (pr_slice_eq_str(r.remote, c->remote)) {
+        r.tls = pr_slice_str(c->tls);
+        r.local = pr_slice_str(dlv_conn_left_from(c));
+    }
+    const struct wire_msg m = {.type = WIRE_RESULT, .results = {job->core.shard, job->core.term, &r, 1, true}};
+    dlv_link_send(dlv_link_leader(c->w, job->core.shard), false, &m);
+    char id[WIRE_QUEUE_ID_LEN + 1];
+    pr_wire_queue_id_format(job->core.shard, job->core.ref.msg_id, id);
+    pr_info(c->w->node->log, EV_TRYING_AGAIN, PR_S("id", id), PR_U("nrcpts", r.n_rcpts),
+            PR_SL("dest", dlv_dest_name(job->core.dest)), PR_SL("remote", r.remote),
+            PR_S("stage", pr_mail_stage_names[r.stage]), PR_SL("reply", r.rcpts[0].diagnostic));
+}
+
+void dlv_report_retry(struct conn *c, const struct job *job, const struct dlv_result *results, const char *remote)
+{
+    struct wire_rcpt_result rcpts[DLV_RCPTS_MAX];
+    struct wire_result out = {.rcpts = rcpts, .remote = pr_slice_str(remote)};
+    for (uint32_t i = 0; i < job->group.n_rcpts && job->envelope.kind != MAIL_KIND_CALLOUT; i++) {
+        const struct dlv_result *r = &results[i], *own = &job->mail.results[i];
+        if (!r->decided || (r->outcome != MAIL_OUTCOME_TEMP && r->outcome != MAIL_OUTCOME_UNKNOWN) ||
+            (r != own && own->decided && r->diagnostic.ptr == own->diagnostic.ptr))
+            continue;
+        count(c->w, job, r);
+        out.stage = PR_MAX(out.stage, r->stage);
+        rcpts[out.n_rcpts++] = (struct wire_rcpt_result){i, r->outcome, r->code, r->enhanced, .diagnostic = r->diagnostic};
+    }
+    if (out.n_rcpts > 0)
+        send_interim(c, job, out);
+}
+
+void dlv_report_session_retry(struct conn *c, struct job *job, const struct dlv_verdict *v)
+{
+    /* A reply to the content is about the message before this one. */
+    if (v->code < 400 || v->stage < MAIL_STAGE_MAIL || v->stage == MAIL_STAGE_BODY)
+        return;
+    struct dlv_mail refused;
+    dlv_mail_init(&refused, &job->envelope, &job->group, &job->arena);
+    dlv_mail_decide_rest(&refused, v);
+    dlv_report_retry(c, job, refused.results, c->remote);
+}
+
+static bool is_untried(const struct dlv_result *r)
+{
+    return r->code == 0 && pr_slice_starts(r->diagnostic, PR_SLICE_LIT(MAIL_NOT_TRIED));
+}
+
+static void log_untried(struct dlv_worker *w, const struct job *job, const struct dlv_result *r)
+{
+    char id[WIRE_QUEUE_ID_LEN + 1];
+    pr_wire_queue_id_format(job->core.shard, job->core.ref.msg_id, id);
+    pr_info(w->node->log, EV_NOT_TRIED, PR_S("id", id), PR_SL("rcpt", job->group.rcpts[r - job->mail.results].address),
+            PR_SL("dest", dlv_dest_name(job->core.dest)), PR_SL_IF("source", dlv_dest_pool(job->core.dest)),
+            PR_SL("reason", pr_slice_from(r->diagnostic, strlen(MAIL_NOT_TRIED))));
+}
+
 void dlv_report_delivery(struct dlv_worker *w, const struct job *job)
 {
     if (job->envelope.kind == MAIL_KIND_CALLOUT) {
@@ -103,21 +198,24 @@ void dlv_report_delivery(struct dlv_worker *w, const struct job *job)
     uint64_t delay_ms = wall > arrival ? wall - arrival : 0;
     const struct dlv_result *first = NULL;
     size_t n = 0, first_at = 0;
-    unsigned provider = provider_of_job(w, job);
-    unsigned pool = pr_pool_label(w->set->config, w->node->metrics, dlv_dest_pool(job->core.dest));
     /* The postfix log format has a line for each recipient, because its readers count lines. */
     bool same = strcmp(w->node->config->log.format, "postfix") != 0, delivered = false;
     for (size_t i = 0; i < job->group.n_rcpts; i++) {
         const struct dlv_result *r = &job->mail.results[i];
         if (!r->decided)
             continue;
+        count_if_new(w, job, i);
+        if (is_untried(r)) {
+            log_untried(w, job, r);
+            continue;
+        }
         if (first == NULL) {
             first = r;
             first_at = i;
         }
         same = same && same_fate(first, r);
         delivered = delivered || r->outcome == MAIL_OUTCOME_DELIVERED;
-        count(w, r, provider, pool);
+        count(w, job, r);
         n++;
     }
     if (first == NULL)
@@ -125,13 +223,14 @@ void dlv_report_delivery(struct dlv_worker *w, const struct job *job)
     if (same)
         log_line(w, job, first_at, n, delay_ms);
     for (size_t i = 0; !same && i < job->group.n_rcpts; i++)
-        if (job->mail.results[i].decided)
+        if (job->mail.results[i].decided && !is_untried(&job->mail.results[i]))
             log_line(w, job, i, 1, delay_ms);
     enum dm_result result = delivered ? DM_DELIVERED : result_of(first->outcome);
     char id[WIRE_QUEUE_ID_LEN + 1];
     pr_wire_queue_id_format(job->core.shard, job->core.ref.msg_id, id);
     pr_metric_observe_for(w->node->metrics, DM_ATTEMPT_DURATION, result, 0, 0, (uint64_t)job->duration_ms * 1000, id, wall);
     if (delivered) {
+        unsigned provider = provider_of_job(w, job, MAIL_OUTCOME_DELIVERED);
         pr_metric_observe_for(w->node->metrics, DM_LATENCY, provider, 0, 0, delay_ms * 1000, id, wall);
         pr_metric_observe(w->node->metrics, DM_ATTEMPTS, 0, 0, 0, job->attempt);
     }

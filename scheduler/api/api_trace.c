@@ -104,6 +104,10 @@ static void put_event(struct pr_buf *b, uint32_t shard, const struct about *a, c
     case HISTORY_REPLY:
         put_reply(b, a, e);
         break;
+    case HISTORY_WAITING:
+        pr_json(b, J_SLICE("text", e->text[0]), J_UINT("next_ms", e->number));
+        put_recipients(b, a, e->group, e->first, e->n);
+        break;
     case HISTORY_REPORTED:
         pr_wire_queue_id_format(shard, e->number, id);
         pr_json(b, J_STR("report", id));

@@ -26,7 +26,7 @@ static void clear_free_text(struct clearing *c, const struct history_event *e)
         (void)pr_map_put(&c->erased, e->msg_id, c);
         pr_wire_envelope_texts(e->text[0], sched_clear_field, NULL);
         sched_clear_field(NULL, "message_id", e->text[3]);
-    } else if (e->kind == HISTORY_REPLY && pr_map_get(&c->erased, e->msg_id) != NULL) {
+    } else if ((e->kind == HISTORY_REPLY || e->kind == HISTORY_WAITING) && pr_map_get(&c->erased, e->msg_id) != NULL) {
         sched_clear_reply(e->text[0], e->code, e->text[1]);
     }
 }

@@ -19,7 +19,8 @@ enum { BYTES_MIN = 64 * 1024, BUCKETS = 1 << 15, PAD = 255, ERASED = 254, ALIGN 
 enum { BLOCK_BYTES = 16 * 1024, OWNER_BITS = 8 * sizeof(struct pr_bits), STEPS_MAX = 16384 /* under the lock */ };
 
 const char *const sched_history_kind_names[HISTORY_KIND_NR] = {"received", "group", "queued", "sent",   "reply",
-                                                               "reported", "act",   "gone",   "upload", "returned"};
+                                                               "reported", "act",   "gone",   "upload", "returned",
+                                                               "waiting"};
 const char *const sched_history_act_names[HISTORY_ACT_NR] = {"retry",  "hold",     "release", "delete",
                                                              "bounce", "redirect", "requeue"};
 const char *const sched_history_end_names[HISTORY_END_NR] = {"delivered", "bounced", "expired", "deleted"};
@@ -317,8 +318,8 @@ bool sched_history_came_back(const struct history_event *sent, struct pr_slice l
 {
     struct history_event e;
     while (sent->kind == HISTORY_SENT && sched_history_next(&later, &e))
-        if (e.group == sent->group && (e.kind == HISTORY_SENT || e.kind == HISTORY_REPLY || e.kind == HISTORY_RETURNED))
-            return e.kind == HISTORY_RETURNED;
+        if (e.group == sent->group && (e.kind == HISTORY_SENT || e.kind == HISTORY_REPLY || e.kind >= HISTORY_RETURNED))
+            return e.kind >= HISTORY_RETURNED;
     return false;
 }
 

@@ -30,6 +30,7 @@ enum history_kind {
     HISTORY_GONE,     /* left the queue; code: enum sched_history_end */
     HISTORY_UPLOAD, /* the first part of a large body; msg_id is the id of the body. Texts: none, none, none, Message-ID */
     HISTORY_RETURNED, /* the job came back before the attempt began */
+    HISTORY_WAITING,  /* like REPLY, but the deliverer has kept the mail from the host, and says why */
     HISTORY_KIND_NR,
 };
 extern const char *const sched_history_kind_names[HISTORY_KIND_NR];

@@ -7,6 +7,7 @@
 #include "common/conf/delivery/pool_relay.h"
 #include "common/mail/dsn/dsn.h"
 #include "common/sys/in_hand.h"
+#include "common/wire/version.h"
 #include "scheduler/shard/limits/shard_schedules.h"
 #include "scheduler/shard/limits/shard_blocked.h"
 #include "scheduler/shard/limits/shard_members.h"
@@ -204,6 +205,20 @@ static bool is_untried(const struct wire_rcpt_result *r)
     return r->outcome == MAIL_OUTCOME_TEMP && r->code == 0 && pr_slice_starts(r->diagnostic, PR_SLICE_LIT(MAIL_NOT_TRIED));
 }
 
+/* The queue keeps one text for each recipient, so the reason for waiting must not erase the last reply. */
+static struct pr_slice with_last_reply(struct shard *s, struct pr_slice reason, struct pr_slice before)
+{
+    const struct pr_slice words = PR_SLICE_LIT("; last reply: ");
+    if (pr_slice_starts(before, PR_SLICE_LIT(MAIL_NOT_TRIED))) {
+        size_t at = pr_slice_find_slice(before, words);
+        before = pr_slice_from(before, at == SIZE_MAX ? before.len : at + words.len);
+    }
+    if (before.len == 0)
+        return reason;
+    struct pr_slice both = pr_arena_format(&s->turn, "%.*s%s%.*s", PR_SLICE_ARG(reason), words.ptr, PR_SLICE_ARG(before));
+    return pr_slice_head(both, CMD_TEXT_MAX);
+}
+
 /* Copies the recipients' outcomes; ignores recipients that are no longer pending. */
 static bool take_outcomes(struct shard *s, struct work *w)
 {
@@ -233,6 +248,7 @@ static bool take_outcomes(struct shard *s, struct work *w)
         w->n_failed += outcome == MAIL_OUTCOME_PERM;
         if (outcome == MAIL_OUTCOME_TEMP && is_untried(r)) {
             w->out[i].outcome = MAIL_OUTCOME_ABORTED; /* the queue counts no attempt and writes no event */
+            w->out[i].diagnostic = with_last_reply(s, w->out[i].diagnostic, w->rcpts.rcpts[r->index].diagnostic);
             w->n_untried++;
         }
     }
@@ -353,6 +369,40 @@ static uint64_t next_due(struct shard *s, const struct work *w, uint64_t usual_m
     return t.lifetime_ms != 0 && w->msg.expiry_ms > now ? PR_MIN(due, w->msg.expiry_ms) : due;
 }
 
+static struct cmd_result command_for(const struct shard *s, const struct work *w)
+{
+    const struct wire_result *in = w->in;
+    return (struct cmd_result){.ref = {in->ref.msg_id, (uint16_t)in->ref.group, in->ref.attempt_id},
+                               .rcpts = w->out,
+                               .n_rcpts = (uint32_t)in->n_rcpts,
+                               .remote = pr_slice_head(in->remote, CMD_NAME_MAX),
+                               .for_events = pr_fsm_events(s->fsm)->on,
+                               .source = in->source,
+                               .local = in->local,
+                               .tls = in->tls,
+                               .stage = in->stage};
+}
+
+/* For replies that do not advance the schedule of retries. */
+static void count_deferrals(struct shard *s, const struct work *w)
+{
+    static const struct waiter_ops ops = {.patient = true};
+    struct cmd c = {.type = CMD_RESULT, .result = command_for(s, w)};
+    c.result.interim = true;
+    if (sched_shard_may_use(s, WIRE_LEVEL_0_7))
+        (void)!sched_shard_propose(s, &c, &ops, w);
+}
+
+static void on_interim(struct shard *s, const struct wire_result *in)
+{
+    struct work w = {.in = in};
+    if (read_group(s, &w) != 0 || !take_outcomes(s, &w) || w.n_pending == 0)
+        return;
+    const struct cmd_result r = command_for(s, &w);
+    sched_shard_note_result(s, &r, w.group.flow_id, false);
+    count_deferrals(s, &w);
+}
+
 static void on_result(struct shard *s, const struct peer *from, const struct wire_result *in)
 {
     struct work w = {.in = in};
@@ -392,6 +442,8 @@ static void on_result(struct shard *s, const struct peer *from, const struct wir
         acknowledge(s, from, &ref); /* the job was lost with its lane and is ready again, so there is nothing to commit */
     if (rc != 0)
         return;
+    if (decision.uncounted && in->rcpts[0].code != 0)
+        count_deferrals(s, &w);
     for (size_t i = 0; decision.uncounted && i < in->n_rcpts; i++)
         if (w.out[i].outcome == MAIL_OUTCOME_TEMP)
             w.out[i].outcome = MAIL_OUTCOME_ABORTED;
@@ -403,22 +455,15 @@ static void on_result(struct shard *s, const struct peer *from, const struct wir
     report_success(s, &w, MAIL_TAKEN_DELIVERED, MAIL_DSN_DELIVERED);
     if (w.readable && w.envelope.timing.by_mode != MAIL_BY_NONE)
         report_success(s, &w, MAIL_TAKEN_TRACED, MAIL_DSN_RELAYED);
-    struct cmd c = {.type = CMD_RESULT,
-                    .result = {.ref = {ref.msg_id, (uint16_t)ref.group, ref.attempt_id},
-                               .rcpts = w.out,
-                               .n_rcpts = (uint32_t)in->n_rcpts,
-                               .remote = pr_slice_head(in->remote, CMD_NAME_MAX),
-                               .next_due_ms = w.n_pending == 0 ? 0 : next_due(s, &w, decision.next_due_ms),
-                               .bounce = bounce_for(s, &w),
-                               .for_events = pr_fsm_events(s->fsm)->on,
-                               .source = in->source,
-                               .local = in->local,
-                               .tls = in->tls,
-                               .pool = pool,
-                               .stage = in->stage}};
+    struct cmd c = {.type = CMD_RESULT, .result = command_for(s, &w)};
+    c.result.next_due_ms = w.n_pending == 0 ? 0 : next_due(s, &w, decision.next_due_ms);
+    c.result.bounce = bounce_for(s, &w);
+    c.result.pool = pool;
     if (w.n_pending > 0 && in->signed_as.len <= CMD_SIGNED_MAX)
         c.result.signed_as = in->signed_as;
     sched_shard_note_result(s, &c.result, w.group.flow_id, decision.expire);
+    if (is_untried(&in->rcpts[0]))
+        sched_shard_note_pause(s, w.group.flow_id, in->rcpts[0].diagnostic, in->again_ms);
     enum sm_end failure = decision.expire ? SM_END_EXPIRED : w.null_sender ? SM_END_DISCARDED : SM_END_BOUNCED;
     struct result_wait wait = {.peer = *from,
                                .ref = ref,
@@ -443,7 +488,10 @@ void sched_shard_on_results(struct shard *s, const struct peer *from, const stru
         const struct wire_result *r = &m->items[i];
         if (!sched_shard_begin_result(s, r->ref.msg_id))
             continue;
-        on_result(s, from, r);
+        if (m->interim)
+            on_interim(s, r);
+        else
+            on_result(s, from, r);
         sched_shard_end_work(s);
         if (s->leading && is_harmful(r))
             sched_shard_quarantine(s, r->ref.msg_id, IN_HAND_ENDS, WIRE_HARMFUL);

@@ -130,13 +130,14 @@ static struct pr_slice replier(const struct shard *s, const struct flow_entry *f
     return pr_slice_str(relay != NULL ? relay->via.text : moved ? flow->refusing : flow->destination);
 }
 
-static void note_pause(struct shard *s, const char *destination, struct pr_slice diagnostic, uint64_t until_ms)
+void sched_shard_note_pause(struct shard *s, uint32_t flow_id, struct pr_slice diagnostic, uint64_t for_ms)
 {
-    const struct pr_slice untried = PR_SLICE_LIT(MAIL_NOT_TRIED);
+    const struct flow_entry *flow = pr_map_get(&s->flow_ids, flow_id);
     size_t end = pr_slice_find_slice(diagnostic, PR_SLICE_LIT(MAIL_NEXT_PROBE));
-    if (pr_slice_starts(diagnostic, untried) && end != SIZE_MAX)
-        sched_history_reply(s->history, pr_arena_format(&s->turn, "%s" REPLIES_OF_PAUSES, destination),
-                            MAIL_OUTCOME_TEMP, 0, pr_slice_from(pr_slice_head(diagnostic, end), untried.len), until_ms);
+    if (flow != NULL && end != SIZE_MAX)
+        sched_history_reply(s->history, pr_arena_format(&s->turn, "%s" REPLIES_OF_PAUSES, flow->destination),
+                            MAIL_OUTCOME_TEMP, 0, pr_slice_from(pr_slice_head(diagnostic, end), strlen(MAIL_NOT_TRIED)),
+                            pr_clock_now().wall.ms + for_ms);
 }
 
 void sched_shard_note_result(struct shard *s, const struct cmd_result *r, uint32_t flow_id, bool expired)
@@ -146,7 +147,9 @@ void sched_shard_note_result(struct shard *s, const struct cmd_result *r, uint32
         const struct cmd_rcpt_result *a = &r->rcpts[i];
         for (next = i + 1; next < r->n_rcpts && same_answer(&r->rcpts[next - 1], &r->rcpts[next]);)
             next++;
-        struct history_event e = event(HISTORY_REPLY, r->ref.msg_id);
+        bool untried = a->code == 0 && pr_slice_starts(a->diagnostic, PR_SLICE_LIT(MAIL_NOT_TRIED));
+        bool waits = untried && a->outcome == MAIL_OUTCOME_ABORTED;
+        struct history_event e = event(waits ? HISTORY_WAITING : HISTORY_REPLY, r->ref.msg_id);
         e.group = r->ref.group;
         e.outcome = (uint8_t)a->outcome;
         e.code = a->code;
@@ -158,11 +161,13 @@ void sched_shard_note_result(struct shard *s, const struct cmd_result *r, uint32
         e.text[1] = a->enhanced;
         e.text[2] = r->remote;
         sched_history_add(s->history, &e);
-        if (flow != NULL && a->outcome == MAIL_OUTCOME_ABORTED)
-            note_pause(s, flow->destination, a->diagnostic, r->next_due_ms);
-        if (flow != NULL)
-            sched_history_reply(s->history, replier(s, flow, r), e.outcome, a->code, a->diagnostic,
-                                e.at_ms);
+        if (flow == NULL || untried)
+            continue;
+        /* An early probe costs the message no attempt, and the last reply before an expiry is still a deferral. */
+        bool deferred = a->code / 100 == 4 && (a->outcome == MAIL_OUTCOME_ABORTED || e.expired);
+        for (uint32_t k = 0; k < e.n; k++)
+            sched_history_reply(s->history, replier(s, flow, r), deferred ? MAIL_OUTCOME_TEMP : e.outcome, a->code,
+                                a->diagnostic, e.at_ms);
     }
 }
 

@@ -11,6 +11,8 @@ void sched_shard_note_queued(struct shard *s, uint64_t msg_id);
 void sched_shard_note_sent(struct shard *s, const struct sched_issue *issue);
 void sched_shard_note_returned(struct shard *s, const struct sched_ref *ref);
 void sched_shard_note_result(struct shard *s, const struct cmd_result *r, uint32_t flow_id, bool expired);
+/* diagnostic: of mail that was not tried. */
+void sched_shard_note_pause(struct shard *s, uint32_t flow_id, struct pr_slice diagnostic, uint64_t for_ms);
 void sched_shard_note_act(struct shard *s, const struct admin_request *r, uint64_t msg_id);
 /* Notes the new recipients, as groups from `first` on. */
 void sched_shard_note_replaced(struct shard *s, const struct cmd_enqueue *by, uint32_t first);

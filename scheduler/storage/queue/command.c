@@ -179,7 +179,7 @@ static int put_result(struct pr_buf *b, const struct cmd_result *r)
         pr_buf_len16(b, pr_slice_head(x->diagnostic, CMD_TEXT_MAX));
     }
     PR_TRY(put_optional_enqueue(b, r->bounce));
-    bool has_flags = r->pool.len > 0 || r->signed_as.len > 0 || r->tenant.len > 0;
+    bool has_flags = r->pool.len > 0 || r->signed_as.len > 0 || r->tenant.len > 0 || r->interim;
     if (!r->for_events && !has_flags)
         return 0;
     pr_buf_len16(b, pr_slice_head(r->source, CMD_NAME_MAX));
@@ -189,7 +189,7 @@ static int put_result(struct pr_buf *b, const struct cmd_result *r)
     if (!has_flags)
         return 0;
     pr_buf_u8(b, (r->for_events ? CMD_RESULT_FOR_EVENTS : 0U) | (r->signed_as.len > 0 ? CMD_RESULT_SIGNED : 0U) |
-                     (r->tenant.len > 0 ? CMD_RESULT_TENANT : 0U));
+                     (r->tenant.len > 0 ? CMD_RESULT_TENANT : 0U) | (r->interim ? CMD_RESULT_INTERIM : 0U));
     pr_buf_len16(b, r->pool);
     if (r->tenant.len > 0)
         pr_buf_len16(b, r->tenant);

@@ -179,8 +179,10 @@ struct cmd_result {
     struct pr_slice pool; /* of the flow for recipients that are still pending; empty: as before */
     struct pr_slice signed_as; /* kept for them, and not read here; empty: as before */
     struct pr_slice tenant;    /* of their flow, whose pool is then `pool` even if that is empty */
+    bool interim;              /* its deferrals are only counted, and the lease stays. Needs WIRE_LEVEL_0_7 */
 };
-enum { CMD_RESULT_FOR_EVENTS = 1, CMD_RESULT_SIGNED = 2, CMD_RESULT_TENANT = 4 }; /* flags before its pool */
+/* Flags before its pool. */
+enum { CMD_RESULT_FOR_EVENTS = 1, CMD_RESULT_SIGNED = 2, CMD_RESULT_TENANT = 4, CMD_RESULT_INTERIM = 8 };
 
 enum cmd_report_kind {
     CMD_REPORT_NONE,    /* no items: only changes the check time */

@@ -194,13 +194,14 @@ static int get_result_pool(struct pr_slice *in, struct cmd_result *r)
     uint8_t flags;
     PR_TRY(pr_get_u8(in, &flags));
     PR_TRY(get_str(in, CMD_NAME_MAX, &r->pool));
-    if ((flags & ~(CMD_RESULT_FOR_EVENTS | CMD_RESULT_SIGNED | CMD_RESULT_TENANT)) != 0)
+    if ((flags & ~(CMD_RESULT_FOR_EVENTS | CMD_RESULT_SIGNED | CMD_RESULT_TENANT | CMD_RESULT_INTERIM)) != 0)
         return PR_EPARSE;
     if ((flags & CMD_RESULT_TENANT) != 0 && (get_str(in, CMD_NAME_MAX, &r->tenant) != 0 || r->tenant.len == 0))
         return PR_EPARSE;
     r->for_events = (flags & CMD_RESULT_FOR_EVENTS) != 0;
+    r->interim = (flags & CMD_RESULT_INTERIM) != 0;
     if ((flags & CMD_RESULT_SIGNED) == 0)
-        return r->pool.len + r->tenant.len > 0 ? 0 : PR_EPARSE;
+        return r->pool.len + r->tenant.len > 0 || r->interim ? 0 : PR_EPARSE;
     PR_TRY(get_str(in, CMD_SIGNED_MAX, &r->signed_as));
     return r->signed_as.len > 0 ? 0 : PR_EPARSE;
 }

@@ -113,8 +113,12 @@ static void test_jobs_and_results(void **state)
     struct wire_result result = {.ref = {1, 2, 3}, .rcpts = &rcpt, .n_rcpts = 1, .scope = MAIL_SCOPE_SITE,
                                  .stage = MAIL_STAGE_RCPT, .remote = PR_SLICE_LIT("mx [::1]"), .duration_ms = 12,
                                  .hold = true, .source_refused = true, .again_ms = 60000};
-    in = (struct wire_msg){.type = WIRE_RESULT, .results = {1, 7, &result, 1}};
+    in = (struct wire_msg){.type = WIRE_RESULT, .results = {1, 7, &result, 1, .interim = true}};
     assert_int_equal(round_trip(&w, &in, &out), 0);
+    assert_true(out.results.interim && out.results.n == 1 && out.results.items[0].rcpts[0].code == 550);
+    in.results.interim = false;
+    assert_int_equal(round_trip(&w, &in, &out), 0);
+    assert_false(out.results.interim);
     assert_int_equal(out.results.items[0].rcpts[0].code, 550);
     assert_int_equal(out.results.items[0].rcpts[0].taken, MAIL_TAKEN_RELAYED);
     assert_slice(out.results.items[0].rcpts[0].diagnostic, rcpt.diagnostic);

@@ -119,6 +119,19 @@ static void take_all(struct fsm *f, struct outcome *o, const struct cmd_result *
             take_rcpt(f, o, r, &r->rcpts[i]);
 }
 
+static void count_interim(struct fsm *f, const struct outcome *o, const struct cmd_result *r)
+{
+    for (const struct cmd_rcpt_result *x = r->rcpts; x < r->rcpts + r->n_rcpts; x++) {
+        if (x->index >= o->g.rec.n_rcpts ||
+            (o->g.rec.rcpts != NULL && o->g.rec.rcpts[x->index].status != MAIL_RCPT_PENDING))
+            continue;
+        struct qread_rcpt said = {0};
+        set_text(&said, x, r->remote);
+        f->counters.shown.deferred++;
+        pr_fsm_event(f, &o->m, &o->g, &(struct fsm_event){MAIL_EVENT_DEFERRED, x->index, r, &said});
+    }
+}
+
 /* The ready-made DSN lists exactly the failures in this result. It is queued only if all of them are new; otherwise it
  * would be wrong, so the failures stay unreported and the leader makes another DSN. */
 static int take_bounce(struct fsm *f, struct outcome *o, const struct cmd_result *r, bool *ret_dropped)
@@ -210,6 +223,10 @@ int pr_fsm_apply_result(struct fsm *f, const struct cmd_result *r)
     if (status == FSM_GONE)
         return 0;
     x->result.row = pr_fsm_row_of(&o.m, &o.g);
+    if (r->interim) {
+        count_interim(f, &o, r);
+        return 0;
+    }
     take_all(f, &o, r);
     bool dropped = false, held = false;
     if (!o.current && o.n_delivered == 0) {
