@@ -69,20 +69,21 @@ static bool mentions(struct pr_slice text, struct pr_slice word)
 }
 
 /* The name is always one that look_for_domains finds in this very message. */
-static struct pr_slice name_domain(struct dlv_mail *m, const struct dlv_names *s, struct pr_buf *scratch)
+static struct pr_slice name_domain(const struct dlv_mail *m, enum mail_silence *about, struct pr_slice named,
+                                   const struct dlv_names *s, struct pr_buf *scratch)
 {
-    struct pr_slice named = m->named, sender = sender_of(m, scratch), author = s->author;
+    struct pr_slice sender = sender_of(m, scratch), author = s->author;
     bool of_envelope = named.len > 0 && (pr_slice_eq(named, sender) || pr_slice_ieq(named, path_of(m, s)));
     /* A service that signs for its customers is not the sender of their mail. */
     if (has_signed(s, named) && !pr_slice_eq(named, s->aligned) && !of_envelope)
-        m->about = MAIL_SILENCE_DKIM;
-    if (m->about == MAIL_SILENCE_DKIM)
+        *about = MAIL_SILENCE_DKIM;
+    if (*about == MAIL_SILENCE_DKIM)
         return has_signed(s, named) ? named : s->aligned.len > 0 || s->n_signers == 0 ? s->aligned : s->signers[0];
     if (of_envelope && (m->envelope->submitted || !pr_slice_eq(named, author)))
         return named;
     /* Anybody can write our domain into From, so mail of others must not stop our own. */
     if (!m->envelope->submitted) {
-        m->about = MAIL_SILENCE_FORWARDED;
+        *about = MAIL_SILENCE_FORWARDED;
         return author;
     }
     if (s->aligned.len > 0)
@@ -91,27 +92,29 @@ static struct pr_slice name_domain(struct dlv_mail *m, const struct dlv_names *s
     return of_author && sender.len > 0 ? author : sender;
 }
 
-void dlv_backoff_name(struct dlv_mail *m, const struct dlv_names *s)
+struct dlv_quiet_of dlv_backoff_subject(const struct dlv_mail *m, enum mail_silence about, struct pr_slice named,
+                                        const struct dlv_names *s)
 {
     struct pr_buf scratch = {0};
     struct pr_slice name = PR_SLICE_LIT("");
-    if (m->about == MAIL_SILENCE_SOURCE) {
+    if (about == MAIL_SILENCE_SOURCE) {
         name = s->source;
-    } else if (m->about == MAIL_SILENCE_TENANT) {
+    } else if (about == MAIL_SILENCE_TENANT) {
         name = m->envelope->tenant;
-    } else if (m->about == MAIL_SILENCE_RECIPIENT) {
-        name = mailbox_of(m->named, &scratch);
-    } else if (m->about == MAIL_SILENCE_ALERT) {
+    } else if (about == MAIL_SILENCE_RECIPIENT) {
+        name = mailbox_of(named, &scratch);
+    } else if (about == MAIL_SILENCE_ALERT) {
         name = m->rule;
-    } else if (m->about == MAIL_SILENCE_DOMAIN) {
+    } else if (about == MAIL_SILENCE_DOMAIN) {
         name = m->group->domain;
-    } else if (m->about == MAIL_SILENCE_CAMPAIGN) {
+    } else if (about == MAIL_SILENCE_CAMPAIGN) {
         name = campaign_of(m, &scratch);
-    } else if (m->about != MAIL_SILENCE_SITE) {
-        name = name_domain(m, s, &scratch);
+    } else if (about != MAIL_SILENCE_SITE) {
+        name = name_domain(m, &about, named, s, &scratch);
     }
-    m->named = pr_arena_dup(m->arena, name);
+    name = pr_arena_dup(m->arena, name);
     pr_buf_fini(&scratch);
+    return (struct dlv_quiet_of){about, name, s->destination};
 }
 
 bool dlv_backoff_note(struct dlv_quiet *q, const struct dlv_backoff *b, pr_mono now, pr_mono *ret_until)

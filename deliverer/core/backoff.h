@@ -28,8 +28,9 @@ static inline bool dlv_backoff_is_wide(enum mail_silence about)
 {
     return about == MAIL_SILENCE_SOURCE || about == MAIL_SILENCE_SITE;
 }
-/* Settles m->about and m->named for the back-off that the host has asked for. */
-void dlv_backoff_name(struct dlv_mail *m, const struct dlv_names *s);
+/* The mail that a back-off covers. about and named are those of the reply. The name is in the mail's arena. */
+struct dlv_quiet_of dlv_backoff_subject(const struct dlv_mail *m, enum mail_silence about, struct pr_slice named,
+                                        const struct dlv_names *s);
 
 struct dlv_backoff {
     struct dlv_quiet_of of;

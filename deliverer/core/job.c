@@ -251,6 +251,10 @@ void dlv_lane_done(struct dlv_lane *l, struct dlv_job *job, enum dlv_site site, 
     dlv_shard_result(l, job);
 }
 
+static bool is_spared(const struct dlv_job *job, bool free) { return free && job->spared < DLV_SPARED_MAX; }
+
+bool dlv_lane_may_requeue(const struct dlv_job *job, bool free) { return job->sessions - is_spared(job, free) < DLV_SESSIONS_MAX; }
+
 bool dlv_lane_requeue(struct dlv_lane *l, struct dlv_job *job, bool free, pr_mono now)
 {
     struct dlv_dest *d = job->dest;
@@ -259,12 +263,12 @@ bool dlv_lane_requeue(struct dlv_lane *l, struct dlv_job *job, bool free, pr_mon
     if (job->phase == DLV_PHASE_DOT && job->conn != NULL)
         job->conn->dot = false;
     job->phase = DLV_PHASE_STARTED;
-    if (free && job->spared < DLV_SPARED_MAX) {
+    if (!dlv_lane_may_requeue(job, free))
+        return false;
+    if (is_spared(job, free)) {
         job->sessions--;
         job->spared++;
     }
-    if (job->sessions >= DLV_SESSIONS_MAX)
-        return false;
     leave_running(l, job);
     job->phase = DLV_PHASE_READY;
     dlv_way_add_job(job, true);

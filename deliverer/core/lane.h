@@ -216,6 +216,7 @@ void dlv_lane_done(struct dlv_lane *l, struct dlv_job *job, enum dlv_site site, 
 /* The job is neither decided nor in doubt: it goes back to the front of the queue. free: this session does not count,
  * up to a limit. False: the job has used all its sessions, so decide it. */
 bool dlv_lane_requeue(struct dlv_lane *l, struct dlv_job *job, bool free, pr_mono now);
+bool dlv_lane_may_requeue(const struct dlv_job *job, bool free);
 /* The scheduler has acknowledged the result: returns the job, for the caller to free. NULL: unknown or not finished. */
 struct dlv_job *dlv_lane_ack(struct dlv_lane *l, uint32_t shard, const struct dlv_ref *ref);
 

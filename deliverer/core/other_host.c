@@ -2,7 +2,7 @@
 
 static bool put_off(const struct dlv_result *r)
 {
-    return r->decided && r->outcome == MAIL_OUTCOME_TEMP && r->code >= 400;
+    return r->decided && ((r->outcome == MAIL_OUTCOME_TEMP && r->code >= 400) || r->outcome == MAIL_OUTCOME_UNKNOWN);
 }
 
 static bool any_put_off(const struct dlv_mail *m)
@@ -21,9 +21,9 @@ const struct dlv_result *dlv_first_answer_to_content(const struct dlv_mail *m)
     return NULL;
 }
 
-bool dlv_first_answer_may_resend(enum refusal_cause cause, bool retried)
+bool dlv_first_answer_may_resend(const struct dlv_result *r, enum refusal_cause cause, bool retried)
 {
-    return cause == REFUSAL_UNKNOWN || (cause == REFUSAL_MESSAGE && retried);
+    return r->outcome == MAIL_OUTCOME_UNKNOWN || cause == REFUSAL_UNKNOWN || (cause == REFUSAL_MESSAGE && retried);
 }
 
 bool dlv_first_answer_keep(const struct dlv_mail *m, const struct dlv_habits *h, const struct dlv_target *target,

@@ -72,42 +72,26 @@ bool dlv_refusal_rule(struct dlv_verdict *v, const struct dlv_rule *r)
     return pr_reply_lasts(r->then) && (v->about == MAIL_SILENCE_SENDER || v->about == MAIL_SILENCE_DKIM);
 }
 
-enum dlv_site dlv_result_site(const struct dlv_mail *m, struct pr_slice *ret_error)
+static bool has_any(struct pr_slice text, const char *const *words)
 {
-    bool delivered = false, refused = false, aborted = true;
-    *ret_error = PR_SLICE_LIT("");
-    for (size_t i = 0; i < m->group->n_rcpts; i++) {
-        const struct dlv_result *r = &m->results[i];
-        if (!r->decided)
-            continue;
-        delivered = delivered || r->outcome == MAIL_OUTCOME_DELIVERED;
-        refused = refused || r->outcome == MAIL_OUTCOME_PERM;
-        aborted = aborted && r->outcome == MAIL_OUTCOME_ABORTED;
-        if (r->outcome != MAIL_OUTCOME_DELIVERED && ret_error->len == 0)
-            *ret_error = r->diagnostic;
-    }
-    if (aborted || (m->stage == MAIL_STAGE_DNS && m->scope != MAIL_SCOPE_SITE))
-        return DLV_SITE_UNTOUCHED;
-    if (m->scope == MAIL_SCOPE_SITE && !delivered)
-        return DLV_SITE_FAILED;
-    return delivered || refused ? DLV_SITE_OK : DLV_SITE_UNTOUCHED;
+    for (; *words != NULL; words++)
+        for (size_t at = 0; at < text.len; at++)
+            if (pr_slice_istarts(pr_slice_from(text, at), pr_slice_str(*words)))
+                return true;
+    return false;
 }
 
-/* The gate knows when sources and sites may send again. */
-uint64_t dlv_result_again_ms(const struct dlv_mail *m, uint64_t put_off_ms)
+/* A reply that repeats an address is about that, and senders choose its words. */
+bool dlv_refusal_over_quota(struct dlv_verdict *v)
 {
-    enum { MOVED_MS = 2000 }; /* by then all shards know of the refusal */
-    if (m->wait_ms == 0)
-        return put_off_ms;
-    if (m->heed.how != MAIL_HEED_WAIT)
-        return m->heed.how == MAIL_HEED_MOVE ? MOVED_MS : 0;
-    return m->about == MAIL_SILENCE_SOURCE || m->about == MAIL_SILENCE_SITE || m->about == MAIL_SILENCE_ALERT
-               ? 0
-               : m->wait_ms;
-}
-
-bool dlv_result_source_refused(const struct dlv_mail *m, uint64_t put_off_ms)
-{
-    bool waits = m->wait_ms > 0 ? m->heed.how != MAIL_HEED_SLOW : put_off_ms > 0;
-    return waits && (m->about == MAIL_SILENCE_SOURCE || m->about == MAIL_SILENCE_DOMAIN);
+    static const char *const allowances[] = {"daily ", "monthly ", "per day", "sending quota", "credits ", NULL};
+    static const char *const used_up[] = {" exceeded", " reached", NULL};
+    if (!has_any(v->text, allowances) || !has_any(v->text, used_up) || pr_slice_find(v->text, '@') != SIZE_MAX)
+        return false;
+    const struct dlv_rule rule = {.name = PR_SLICE_LIT(DLV_RULE_RELAY_QUOTA),
+                                  .about = PR_ABOUT_SOURCE,
+                                  .then = PR_REPLY_WAIT,
+                                  .for_ms = DLV_RELAY_QUOTA_MS};
+    (void)dlv_refusal_rule(v, &rule);
+    return true;
 }

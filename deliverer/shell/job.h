@@ -5,7 +5,7 @@
 #include "common/base/arena.h"
 #include "common/mail/client/client.h"
 #include "common/mail/envelope.h"
-#include "deliverer/core/lane.h"
+#include "deliverer/core/results/judgement.h"
 
 /* For unpacking.c. */
 struct job_packing {
@@ -58,7 +58,9 @@ struct job {
     struct pr_slice source_name, left_from; /* our address as the host saw it */
     bool verified;
     uint32_t duration_ms;
-    uint64_t again_ms; /* so long a silence keeps it from being tried */
+    uint64_t again_ms;   /* so long a cause on our side keeps it from being tried */
+    bool changed_family; /* the host has refused our address, and the source goes on with its other one */
+    struct dlv_judgement judged;
 };
 
 static inline struct job *job_of(struct dlv_job *core) { return pr_container_of(core, struct job, core); }

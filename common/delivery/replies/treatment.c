@@ -53,33 +53,45 @@ enum refusal_cause pr_refusal_cause(const struct pr_replies *rules, const struct
     return f == PR_FAILURE_RATE ? REFUSAL_VOLUME : REFUSAL_UNKNOWN;
 }
 
-/* A smarthost knows few mailboxes: an account that it calls closed or full after the content is ours. */
-static bool is_about_recipient(const struct pr_refusal *r, enum pr_failure f, bool by_smarthost)
+static bool is_about_recipient(const struct pr_refusal *r, enum pr_failure f)
 {
     bool by_status =
         pr_slice_starts(r->enhanced, PR_SLICE_LIT("5.1.")) || pr_slice_starts(r->enhanced, PR_SLICE_LIT("5.2."));
     if (r->stage < MAIL_STAGE_RCPT) /* before MAIL, the domain takes no mail (RFC 7504) */
-        return r->stage < MAIL_STAGE_MAIL && !by_smarthost;
+        return r->stage < MAIL_STAGE_MAIL;
     if (pr_failure_is_dead_address(f) || f == PR_FAILURE_FULL || f == PR_FAILURE_ROUTING)
-        return r->stage == MAIL_STAGE_RCPT || by_status || !by_smarthost;
-    if (r->stage > MAIL_STAGE_RCPT || by_smarthost || f == PR_FAILURE_SENDER || f == PR_FAILURE_AUTHENTICATION)
+        return true;
+    if (r->stage > MAIL_STAGE_RCPT || f == PR_FAILURE_SENDER || f == PR_FAILURE_AUTHENTICATION)
         return false;
     return f == PR_FAILURE_RELAY || (f == PR_FAILURE_OTHER && by_status) ||
            pr_slice_find_slice(r->reply, r->recipient) != SIZE_MAX;
 }
 
-uint64_t pr_refusal_hash(const struct pr_refusal *r, bool by_smarthost)
+static uint64_t pattern_hash(struct pr_slice reply)
 {
     enum { COMPARED = 40 }; /* replies often end with an identifier that the pattern does not recognise */
-    enum pr_failure f = pr_failure_at(NULL, r->stage, r->remote, r->code, PR_SLICE_LIT(""), r->reply);
-    if (f == PR_FAILURE_VIRUS || f == PR_FAILURE_TOO_LARGE || f == PR_FAILURE_GREYLISTED ||
-        is_about_recipient(r, f, by_smarthost))
-        return 0;
     struct pr_buf pattern = {0};
-    pr_reply_pattern(r->reply, &pattern);
+    pr_reply_pattern(reply, &pattern);
     uint64_t hash = pr_hash(pr_slice_head(pr_buf_slice(&pattern), COMPARED), 0) | 1;
     pr_buf_fini(&pattern);
     return hash;
+}
+
+struct refusal_facts pr_refusal_read(const struct pr_replies *rules, const struct pr_refusal *r)
+{
+    enum pr_failure f = pr_failure_at(NULL, r->stage, r->remote, r->code, PR_SLICE_LIT(""), r->reply);
+    bool of_content = f == PR_FAILURE_VIRUS || f == PR_FAILURE_TOO_LARGE;
+    /* An account that a relay calls closed after the content is ours. */
+    bool of_address = r->stage == MAIL_STAGE_RCPT ||
+                      (r->stage > MAIL_STAGE_RCPT && pr_slice_starts(r->enhanced, PR_SLICE_LIT("5.1.")));
+    return (struct refusal_facts){
+        .cause = pr_refusal_cause(rules, r),
+        .pattern = pattern_hash(r->reply),
+        .dead_address = r->code >= 500 && pr_failure_is_dead_address(pr_refusal_class(rules, r)),
+        .greylisted = f == PR_FAILURE_GREYLISTED,
+        .about_mail = of_content || f == PR_FAILURE_GREYLISTED || is_about_recipient(r, f),
+        .usual_at_relay = of_content || (of_address && pr_failure_is_dead_address(f)),
+    };
 }
 
 static void describe(const struct pr_conf_reply *rule, struct pr_buf *out)

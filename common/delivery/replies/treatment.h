@@ -4,7 +4,7 @@
 
 #include "common/base/buf.h"
 #include "common/delivery/replies/failure.h"
-#include "common/mail/smtp/pushback.h"
+#include "common/mail/smtp/refusal.h"
 
 struct pr_refusal {
     enum mail_stage stage; /* of the attempt as a whole */
@@ -16,8 +16,7 @@ struct pr_refusal {
 enum pr_failure pr_refusal_class(const struct pr_replies *rules, const struct pr_refusal *r);
 /* What the refusal means for other mail. */
 enum refusal_cause pr_refusal_cause(const struct pr_replies *rules, const struct pr_refusal *r);
-/* The same for refusals that are alike; 0 if the reason is this recipient, or this message's size or virus. */
-uint64_t pr_refusal_hash(const struct pr_refusal *r, bool by_smarthost);
+struct refusal_facts pr_refusal_read(const struct pr_replies *rules, const struct pr_refusal *r);
 /* Appends the action with all that belongs to it: "bounce", "retry", "wait 10m (source)". Returns the name of the rule,
  * or "". */
 const char *pr_refusal_action(const struct pr_replies *rules, const struct pr_refusal *r, struct pr_buf *out);

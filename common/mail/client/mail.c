@@ -39,6 +39,14 @@ size_t dlv_mail_open_count(const struct dlv_mail *m)
     return n;
 }
 
+size_t dlv_first_with(const struct dlv_result *results, size_t n, enum mail_outcome outcome)
+{
+    for (size_t i = 0; i < n; i++)
+        if (results[i].decided && (results[i].outcome == MAIL_OUTCOME_UNKNOWN ? MAIL_OUTCOME_TEMP : results[i].outcome) == outcome)
+            return i;
+    return n;
+}
+
 struct dlv_verdict dlv_verdict_make(enum mail_stage stage, uint16_t code, struct pr_slice text)
 {
     struct mail_verdict v = pr_mail_classify(stage, code, text);
@@ -92,6 +100,7 @@ void dlv_mail_decide(struct dlv_mail *m, size_t i, const struct dlv_verdict *v, 
         .enhanced = pr_arena_dup(m->arena, v->enhanced),
         .diagnostic = diagnostic,
         .taken = m->results[i].taken,
+        .retry_after_ms = v->retry_after_ms,
     };
     if (v->scope >= m->scope) {
         m->scope = v->scope;

@@ -23,6 +23,8 @@ struct dlv_result {
     struct pr_slice enhanced;   /* "5.1.1" */
     struct pr_slice diagnostic; /* the remote host's reply ("550 5.1.1 no such user"), or our own text */
     enum mail_taken taken;      /* from the last RCPT: who reports the delivery */
+    uint32_t retry_after_ms;    /* as an agent has asked; 0: it has not */
+    bool filtered;              /* the operator's status filter has set the outcome */
 };
 
 /* Properties of the content. If it comes in chunks, they are those that the envelope states. */
@@ -72,6 +74,8 @@ static inline bool dlv_mail_open(const struct dlv_mail *m, size_t i)
     return m->group->rcpts[i].status == MAIL_RCPT_PENDING && !m->results[i].decided;
 }
 size_t dlv_mail_open_count(const struct dlv_mail *m);
+/* The first result with that outcome; n: none. One that is in doubt counts as deferred. */
+size_t dlv_first_with(const struct dlv_result *results, size_t n, enum mail_outcome outcome);
 
 struct dlv_facts dlv_mail_look(const struct dlv_mail *m);
 /* How the content must be converted for a host with these extensions: enum mail_target bits that are not in m->fit. The
@@ -92,6 +96,7 @@ struct dlv_verdict {
     struct mail_heed heed;
     struct pr_slice named;
     bool hold;
+    uint32_t retry_after_ms;
     bool says_dead; /* its words are those for a dead address */
 };
 /* Asked about each refusal; may change what it means. */

@@ -1,6 +1,7 @@
 #include "deliverer/core/results/record.h"
 
 #include "common/base/alloc.h"
+#include "common/base/assert.h"
 
 enum { KEEP_MS = 24 * 3600 * 1000, SAMPLE = 24, RECORD_WEIGHT = 12, ALL_ENTRIES_MAX = 96 * 1024 };
 
@@ -33,6 +34,7 @@ void dlv_records_init(struct pr_lru *records) { pr_lru_init(records, 0, release)
 
 static void drop(struct dlv_entries *list, struct dlv_entry *e)
 {
+    pr_assert(e >= list->items && e < list->items + list->n);
     list->n--;
     memmove(e, e + 1, (size_t)(list->items + list->n - e) * sizeof *e);
 }
@@ -101,6 +103,7 @@ struct dlv_entry *dlv_record_add(struct dlv_record *r, enum dlv_entry_kind kind,
         drop(list, is_sample ? list->items : least_needed(*list));
     else
         list->items = pr_realloc(list->items, (list->n + 1) * sizeof e);
+    pr_assert(list->n < DLV_ENTRIES_MAX);
     list->items[list->n] = e;
     return &list->items[list->n++];
 }
@@ -135,5 +138,6 @@ void dlv_witnesses_add(struct dlv_witnesses *w, const struct dlv_entry *e)
     for (unsigned i = 0; i < w->n; i++)
         if ((dlv_entry_suspects(e, w->traits[i]) & w->apart) != 0)
             return;
+    pr_assert(w->n < PR_ARRAY_LEN(w->traits));
     w->traits[w->n++] = &e->traits;
 }

@@ -1,6 +1,6 @@
 /* record.h - the recent results of attempts, each with the traits of its mail and of its path.
  *
- * A failure makes all its traits suspect, and a later success clears those that it shares. Back-offs (judgement.h),
+ * A failure makes all its traits suspect, and a later success clears those that it shares. Back-offs (charge.h),
  * bounces (streak.h), pauses (pause.h), rates (group_rates.h) and our own faults (reach.h) are judged by it.
  *
  * Owns: its entries. Thread: one at a time. Errors: none. */
@@ -71,6 +71,7 @@ struct dlv_record {
     struct dlv_entries of[ENTRY_KIND_NR];
     pr_mono backed_off, resumes, gives_way; /* the last back-off of the whole path */
     uint64_t reported_reply;                /* the refusal that the operator has been told of; 0: none */
+    unsigned reported_groups;               /* as in its streak */
 };
 void dlv_record_fini(struct dlv_record *r);
 

@@ -1,5 +1,7 @@
 #include "deliverer/core/results/streak.h"
 
+#include "common/base/assert.h"
+
 /* Much mail has longer streaks by chance, so each few recent deliveries ask for one more refusal. */
 enum { RECENT_MS = 60000, DELIVERIES_PER_REFUSAL = 4 };
 
@@ -31,9 +33,16 @@ enum dlv_streak dlv_streak_add(struct dlv_record *r, const struct dlv_traits *t,
     return STREAK_CERTAIN;
 }
 
+void dlv_streak_reported(struct dlv_record *r, const struct dlv_streak_refusal *x)
+{
+    pr_assert(x->reply != 0 && r->of[ENTRY_REFUSED].n >= x->needed);
+    r->reported_reply = x->reply;
+    r->reported_groups = x->groups;
+}
+
 bool dlv_streak_has_ended(struct dlv_record *r, pr_mono now)
 {
-    const struct dlv_streak_refusal x = {r->reported_reply, .groups = TRAITS_OF_SENDER | TRAIT_BIT(TRAIT_HOST)};
+    const struct dlv_streak_refusal x = {r->reported_reply, .groups = r->reported_groups};
     DLV_ENTRIES_EACH (e, r->of[ENTRY_REFUSED])
         if (e->reply == x.reply && length(r, &e->traits, &x, now) >= DLV_STREAK_MIN)
             return false;

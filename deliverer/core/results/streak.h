@@ -24,7 +24,9 @@ enum dlv_streak {
 /* Adds the refusal to the record. */
 enum dlv_streak dlv_streak_add(struct dlv_record *r, const struct dlv_traits *t, const struct dlv_streak_refusal *x,
                                pr_mono now);
-/* Call this after a delivery. True once, when the streak of r->reported_reply is over. */
+/* The operator is told of this streak. */
+void dlv_streak_reported(struct dlv_record *r, const struct dlv_streak_refusal *x);
+/* Call this after a delivery. True once, when that streak is over. */
 bool dlv_streak_has_ended(struct dlv_record *r, pr_mono now);
 
 #endif

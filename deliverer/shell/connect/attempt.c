@@ -553,9 +553,8 @@ void dlv_conn_talk(struct conn *c)
     dlv_hop_tls_begin(c, c->downgraded);
     c->phase = CONN_TALKING;
     c->tls[0] = '\0';
-    if (!pr_route_kind(c->hop)->agent)
-        o.hear = dlv_hear;
-    else /* the agent keeps the time itself, and says what took too long */
+    o.hear = pr_route_kind(c->hop)->agent ? dlv_hear_agent : dlv_hear;
+    if (pr_route_kind(c->hop)->agent) /* the agent keeps the time itself, and says what took too long */
         o.dot_ms += pr_route_kind(c->hop)->as_user ? pr_config_local_timeout_ms(c->set->config) : c->hop->timeout_ms;
     o.hear_data = c;
     c->client = dlv_client_new(&o);

@@ -177,13 +177,16 @@ static void on_report(struct conn *c, struct job *job)
 static void on_requeue(struct conn *c, struct job *job, bool free)
 {
     const struct dlv_verdict *v = dlv_client_verdict(c->client);
-    if (dlv_other_host_return(c, job))
-        return;
-    if (dlv_surplus_is_culprit(c, job, v)) {
+    if (dlv_other_host_return(c, job)) {
+        dlv_report_session_retry(c, job, v);
+    } else if (dlv_surplus_is_culprit(c, job, v)) {
         dlv_mail_decide_rest(&job->mail, v);
         dlv_job_report(c->w, job, c);
     } else {
-        requeue(c, job, c->core.stranded || dlv_surplus_session(c, job) || free);
+        free = c->core.stranded || dlv_surplus_session(c, job) || free;
+        if (dlv_lane_may_requeue(&job->core, free))
+            dlv_report_session_retry(c, job, v);
+        requeue(c, job, free);
     }
 }
 

@@ -12,6 +12,7 @@
 #include "deliverer/shell/connect/proxy.h"
 #include "deliverer/shell/connect/surplus.h"
 #include "deliverer/shell/link/jobs.h"
+#include "deliverer/shell/report.h"
 
 enum { GOODBYE_MS = 1000 };
 
@@ -32,7 +33,7 @@ static bool may_go(const struct conn *c, const struct job *job)
     const struct dlv_result *r = dlv_first_answer_to_content(&job->mail);
     if (r == NULL)
         return dlv_client_idle(c->client);
-    return !c->lmtp && dlv_first_answer_may_resend(dlv_cause_of(c, r->stage, r->code, r->diagnostic), job->attempt > 1);
+    return !c->lmtp && dlv_first_answer_may_resend(r, dlv_cause_of(c, r->stage, r->code, r->diagnostic), job->attempt > 1);
 }
 
 /* The job was pipelined behind the one that this connection takes to the other host, so it needs another connection. */
@@ -40,6 +41,7 @@ static bool start_over(struct conn *c, struct job *job)
 {
     if (job->core.spared >= DLV_SPARED_MAX)
         return false;
+    dlv_report_retry(c, job, job->mail.results, c->remote);
     dlv_mail_reopen(&job->mail);
     dlv_job_requeue(c->w, job, c, true);
     return true;
@@ -50,6 +52,7 @@ bool dlv_other_host_take(struct conn *c, struct job *job)
     struct dlv_first_answer first;
     if (has_left(c)) {
         dlv_first_answer_compare(&c->other_host->first, &job->mail, &c->w->habits, pr_clock_now().mono);
+        dlv_report_retry(c, job, c->other_host->first.results, c->other_host->remote);
         return false;
     }
     if (!may_go(c, job) || !dlv_first_answer_keep(&job->mail, &c->w->habits, &c->target, pr_clock_now().mono, &first))
@@ -94,7 +97,8 @@ bool dlv_other_host_go(struct conn *c)
         return false;
     struct job *job = e->job;
     e->left = true;
-    if (job->mail.scope == MAIL_SCOPE_SITE)
+    const struct dlv_result *r = &job->mail.results[dlv_first_with(job->mail.results, job->group.n_rcpts, MAIL_OUTCOME_TEMP)];
+    if (job->mail.scope == MAIL_SCOPE_SITE && dlv_cause_of(c, r->stage, r->code, r->diagnostic) != REFUSAL_VOLUME)
         dlv_dead_mark(dlv_conn_dead(c), &e->first.target.addr, e->first.target.port, pr_mono_add(pr_clock_now().mono, DEAD_HOST_MS));
     dlv_first_answer_reopen(&job->mail);
     if (c->client != NULL)

@@ -1,21 +1,12 @@
 #include "deliverer/shell/connect/recording.h"
 
 #include "common/base/scan.h"
-#include "common/delivery/replies/replies.h"
 #include "common/mail/routing_key.h"
 #include "common/mailauth/dkim/author.h"
-#include "deliverer/agent/agent.h"
-#include "deliverer/core/results/judgement.h"
 #include "deliverer/core/results/pause.h"
-#include "deliverer/core/results/streak.h"
-#include "deliverer/shell/connect/streaks.h"
-#include "deliverer/shell/message/names.h"
 #include "deliverer/shell/message/unpacking.h"
 
-#define RETRY_AFTER "Retry-After" /* in place of the name of a rule */
-
-/* A site, a provider, a smarthost or an LMTP server. */
-static bool is_shared(const struct job *job)
+bool dlv_job_has_shared_dest(const struct job *job)
 {
     return !pr_slice_ieq(pr_mail_key_domain(dlv_dest_name(job->core.dest)), job->group.domain);
 }
@@ -63,87 +54,12 @@ pr_mono dlv_subject_lock(struct dlv_worker *w, const struct job *job, size_t rcp
     of[TRAIT_SENDER] += job->envelope.class_ + 1U; /* login codes do not pause with the newsletter of their address */
     of[TRAIT_CAMPAIGN] += of[TRAIT_CAMPAIGN] == 0 ? 0 : of[TRAIT_TENANT];
     /* What all mail has in common explains nothing. */
-    of[TRAIT_DOMAIN] = is_shared(job) ? of[TRAIT_DOMAIN] : 0;
+    of[TRAIT_DOMAIN] = dlv_job_has_shared_dest(job) ? of[TRAIT_DOMAIN] : 0;
     of[TRAIT_TENANT] = pr_slice_eq_str(job->envelope.tenant, "default") ? 0 : of[TRAIT_TENANT];
     (void)pthread_mutex_lock(&w->node->quiet_lock);
     pr_mono now = pr_clock_now().mono;
     ret->record = dlv_records_open(&w->node->records, &ret->traits, now);
     return now;
-}
-
-/* Lets the Retry-After of a URL's answer for this recipient, if it had one, ask for a back-off. Only answers that say
- * that the server is busy (421 from the agent) can speak for other mail. */
-static void heed_retry_after(struct dlv_worker *w, struct job *job, size_t rcpt, bool for_others)
-{
-    struct dlv_mail *m = &job->mail;
-    if (rcpt == job->group.n_rcpts || job->conn == NULL || !pr_route_kind(job->conn->hop)->retry_after)
-        return;
-    struct pr_slice text = m->results[rcpt].diagnostic, rest, words = PR_SLICE_LIT(DLV_AGENT_RETRY_AFTER);
-    size_t at = pr_slice_find_slice(pr_slice_cut(text, ':', &rest), words);
-    uint64_t seconds;
-    if (at == SIZE_MAX ||
-        pr_parse_u64(pr_slice_cut(pr_slice_from(text, at + words.len), ' ', &rest), UINT32_MAX, &seconds) != 0)
-        return;
-    m->wait_ms = seconds * 1000;
-    m->rule = PR_SLICE_LIT(RETRY_AFTER);
-    m->refusal = text;
-    m->about = for_others && m->results[rcpt].code == 421 ? MAIL_SILENCE_SITE : MAIL_SILENCE_RECIPIENT;
-    m->named = job->group.rcpts[rcpt].address;
-    dlv_wait_name(w, job);
-}
-
-static void judge(struct dlv_worker *w, struct job *job, size_t rcpt)
-{
-    struct dlv_mail *m = &job->mail;
-    const char *file;
-    const struct pr_conf_reply *rule = m->wait_ms == 0 ? NULL : pr_replies_named(w->set->replies, m->rule, &file);
-    size_t delivered = dlv_first_with(m, MAIL_OUTCOME_DELIVERED), n = job->group.n_rcpts;
-    struct dlv_attempt_facts a = {.source = dlv_dest_pool(job->core.dest), .started = job->started, .domains = 1};
-    a.threshold = rule == NULL || dlv_streaks_has_rule(w, m) ? 1 : rule->threshold;
-    /* Once it knows the recipient, a host with many domains may answer for that domain alone. */
-    if (is_shared(job) && m->stage >= MAIL_STAGE_RCPT)
-        a.domains = rule != NULL ? rule->domains : pr_slice_eq_str(m->rule, RETRY_AFTER) ? 2 : 1;
-    struct dlv_subject s;
-    pr_mono now = dlv_subject_lock(w, job, delivered < n ? delivered : rcpt, &s);
-    const struct dlv_traits session = {.of[TRAIT_MESSAGE] = job->core.ref.attempt_id};
-    a.traits = m->stage < MAIL_STAGE_MAIL ? session : s.traits;
-    dlv_judge(s.record, &a, m, now);
-    bool ended = delivered < n && dlv_streak_has_ended(s.record, now);
-    dlv_subject_unlock(w);
-    if (ended && job->conn != NULL)
-        dlv_streaks_ended(job->conn, job);
-}
-
-/* Waiting for a turn is no attempt. */
-static void await_turn(struct job *job, struct dlv_result *r)
-{
-    struct pr_slice rest, words = PR_SLICE_LIT(DLV_AGENT_NO_TURN);
-    size_t at = pr_slice_find_slice(r->diagnostic, words);
-    uint64_t seconds;
-    if (at == SIZE_MAX || job->group.n_rcpts > 1 ||
-        pr_parse_u64(pr_slice_cut(pr_slice_from(r->diagnostic, at + words.len), ' ', &rest), 3600, &seconds) != 0)
-        return;
-    job->again_ms = seconds * 1000;
-    r->code = 0;
-    r->diagnostic = PR_SLICE_LIT(MAIL_NOT_TRIED "earlier local deliveries have not ended");
-}
-
-void dlv_record_job(struct dlv_worker *w, struct job *job)
-{
-    size_t deferred = dlv_first_with(&job->mail, MAIL_OUTCOME_TEMP);
-    /* A user's mailbox or command says nothing about those of other users. */
-    if (deferred < job->group.n_rcpts && job->mail.results[deferred].code == 451 && job->conn != NULL &&
-        job->conn->used && pr_route_kind(job->conn->hop)->as_user) {
-        job->mail.scope = MAIL_SCOPE_RCPT;
-        await_turn(job, &job->mail.results[deferred]);
-        return;
-    }
-    dlv_wait_name(w, job);
-    heed_retry_after(w, job, deferred, true);
-    if (job->mail.stage >= MAIL_STAGE_MAIL || job->mail.wait_ms > 0)
-        judge(w, job, deferred < job->group.n_rcpts ? deferred : 0);
-    if (job->mail.wait_ms == 0) /* the recipient waits even if the evidence is too little to hold back others */
-        heed_retry_after(w, job, deferred, false);
 }
 
 /* The text has no address, because the schedulers list it. */

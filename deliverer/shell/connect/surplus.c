@@ -2,12 +2,11 @@
 
 #include "common/delivery/replies/treatment.h"
 #include "deliverer/core/pushback.h"
-#include "deliverer/core/refusal.h"
-#include "deliverer/core/results/judgement.h"
 #include "deliverer/core/results/pause.h"
 #include "deliverer/shell/connect/family.h"
 #include "deliverer/shell/connect/recording.h"
 #include "deliverer/shell/link/jobs.h"
+#include "deliverer/shell/report.h"
 
 enum refusal_cause dlv_cause_of(const struct conn *c, enum mail_stage stage, uint16_t code, struct pr_slice reply)
 {
@@ -74,28 +73,23 @@ bool dlv_surplus_session(struct conn *c, struct job *job)
 
 static bool goes_again(struct conn *c, struct job *job, const struct dlv_result *r)
 {
-    struct dlv_mail *m = &job->mail;
+    const struct dlv_mail *m = &job->mail;
     enum refusal_cause cause = dlv_cause_of(c, r->stage, r->code, r->diagnostic);
     if (cause >= REFUSAL_ADDRESS || m->hold || (m->wait_ms > 0 && cause != REFUSAL_CONNECTIONS))
         return false;
-    /* In a long pause such mail steps aside (pause.h), or other senders would wait behind it. */
-    if (cause == REFUSAL_VOLUME && dlv_conn_learns(c))
-        m->scope = dlv_dest_is_stalled(c->core.dest, pr_clock_now().mono) ? MAIL_SCOPE_SITE : MAIL_SCOPE_MESSAGE;
     return tell(c, job,
                 (struct dlv_reply){r->code == 421 ? DLV_SIGN_CLOSED : DLV_SIGN_DEFERRED, cause, r->diagnostic,
                                    .before_rcpt = r->stage < MAIL_STAGE_RCPT});
 }
 
-static bool changes_family(struct conn *c, struct dlv_mail *m)
+static bool changes_family(struct conn *c, const struct dlv_mail *m)
 {
-    size_t i = c->other_family ? dlv_first_with(m, MAIL_OUTCOME_TEMP) : m->group->n_rcpts;
+    size_t i = c->other_family ? dlv_first_with(m->results, m->group->n_rcpts, MAIL_OUTCOME_TEMP) : m->group->n_rcpts;
     const struct dlv_result *r = &m->results[i];
     if (i == m->group->n_rcpts || dlv_cause_of(c, r->stage, r->code, r->diagnostic) != REFUSAL_ADDRESS ||
         !dlv_family_refused(c, m->rule, m->wait_ms, r->diagnostic))
         return false;
     c->core.use.refused = true;
-    m->scope = MAIL_SCOPE_MESSAGE;
-    m->wait_ms = 0;
     return true;
 }
 
@@ -103,7 +97,8 @@ bool dlv_surplus_job(struct conn *c, struct job *job)
 {
     struct dlv_mail *m = &job->mail;
     const struct dlv_result *deferred = NULL;
-    bool moves = changes_family(c, m) && job->core.spared < DLV_SPARED_MAX;
+    job->changed_family = changes_family(c, m);
+    bool moves = job->changed_family && job->core.spared < DLV_SPARED_MAX;
     for (size_t i = 0; is_judged(c) && i < m->group->n_rcpts; i++) {
         const struct dlv_result *r = &m->results[i];
         if (!r->decided)
@@ -119,32 +114,8 @@ bool dlv_surplus_job(struct conn *c, struct job *job)
     if (deferred == NULL || !(moves || goes_again(c, job, deferred)) ||
         (m->stage == MAIL_STAGE_BODY && !m->complete)) /* a large content is not sent twice in a row */
         return false;
+    dlv_report_retry(c, job, m->results, c->remote);
     dlv_mail_reopen(m);
     dlv_job_requeue(c->w, job, c, true);
     return true;
-}
-
-static bool is_deferred_for_volume(const struct conn *c, const struct job *job, pr_mono now)
-{
-    const struct dlv_mail *m = &job->mail;
-    size_t first = dlv_first_with(m, MAIL_OUTCOME_TEMP), n = m->group->n_rcpts;
-    for (const struct dlv_result *r = m->results + first; r < m->results + n; r++) {
-        if (!r->decided || r->outcome == MAIL_OUTCOME_DELIVERED || r->outcome == MAIL_OUTCOME_PERM)
-            continue;
-        if (r->code / 100 != 4 || r->stage < MAIL_STAGE_MAIL ||
-            !dlv_dest_means_volume(job->core.dest, dlv_cause_of(c, r->stage, r->code, r->diagnostic), now))
-            return false;
-    }
-    return first < n;
-}
-
-uint64_t dlv_surplus_retry_ms(const struct conn *c, const struct job *job)
-{
-    const struct dlv_mail *m = &job->mail;
-    const struct pr_now now = pr_clock_now();
-    if (m->wait_ms > 0 || !is_deferred_for_volume(c, job, now.mono) || !dlv_conn_learns(c))
-        return 0;
-    uint64_t age_ms = now.wall.ms - PR_MIN(now.wall.ms, job->envelope.arrival.ms);
-    uint64_t ms = dlv_dest_early_retry_ms(job->core.dest, job->attempt, age_ms, now.mono);
-    return dlv_result_source_refused(m, ms) ? 0 : ms;
 }

@@ -17,7 +17,5 @@ bool dlv_surplus_is_culprit(struct conn *c, const struct job *job, const struct 
 bool dlv_surplus_session(struct conn *c, struct job *job);
 /* The job is decided. True: that was undone, and it waits for another connection. */
 bool dlv_surplus_job(struct conn *c, struct job *job);
-/* The job is being reported. If it only came too fast for the host, returns the time until its retry; otherwise 0. */
-uint64_t dlv_surplus_retry_ms(const struct conn *c, const struct job *job);
 
 #endif

@@ -1,14 +1,10 @@
 /* The end of a job: its record in the journal, its result, and its memory. */
 #include "common/base/alloc.h"
-#include "common/conf/delivery/pool_relay.h"
 #include "common/mail/mime/transcode.h"
-#include "deliverer/core/refusal.h"
 #include "deliverer/nexthop/events.h"
+#include "deliverer/shell/connect/facts.h"
 #include "deliverer/shell/connect/proxy.h"
 #include "deliverer/shell/connect/recording.h"
-#include "deliverer/shell/connect/relay_failure.h"
-#include "deliverer/shell/connect/streaks.h"
-#include "deliverer/shell/connect/surplus.h"
 #include "deliverer/shell/link/jobs.h"
 #include "deliverer/shell/link/outages.h"
 #include "deliverer/shell/link/silences.h"
@@ -70,14 +66,6 @@ const char *dlv_conn_left_from(struct conn *c)
     return c->left_from;
 }
 
-/* soft_bounce. Code and text stay those of the reply. */
-static void defer_failures(struct job *job)
-{
-    for (size_t i = 0; i < job->group.n_rcpts; i++)
-        if (job->mail.results[i].outcome == MAIL_OUTCOME_PERM)
-            job->mail.results[i].outcome = MAIL_OUTCOME_TEMP;
-}
-
 static void filter_statuses(struct dlv_worker *w, struct job *job)
 {
     const struct slow_pattern slow = dlv_status_filters_apply(dlv_rules_status_filters(w->set->rules), w->set->config,
@@ -88,56 +76,57 @@ static void filter_statuses(struct dlv_worker *w, struct job *job)
                 PR_S("hint", "the pattern was skipped, and it delays other mail: simplify it"));
 }
 
+static void note_connection(struct job *job, struct conn *conn)
+{
+    job->remote = pr_arena_dup(&job->arena, pr_slice_str(conn->remote));
+    job->tls = pr_arena_dup(&job->arena, pr_slice_str(conn->tls));
+    job->cipher = pr_arena_dup(&job->arena, pr_slice_str(conn->tls[0] == '\0' ? "" : conn->cipher));
+    job->verified = conn->verified;
+    job->proxy = pr_arena_dup(&job->arena,
+                              pr_slice_str(dlv_conn_proxy(conn) == NULL ? "" : dlv_proxy_name(dlv_conn_proxy(conn))));
+    job->local = pr_arena_dup(&job->arena, pr_slice_str(conn->local));
+    if (job->for_events)
+        job->left_from = pr_arena_dup(&job->arena, pr_slice_str(dlv_conn_left_from(conn)));
+}
+
+static struct dlv_judgement judge(struct dlv_worker *w, const struct job *job, struct dlv_attempt *a)
+{
+    struct dlv_subject s;
+    if (a->hop == DLV_HOP_NONE)
+        return dlv_judge(a, NULL, pr_clock_now().mono);
+    pr_mono now = dlv_subject_lock(w, job, 0, &s);
+    a->traits = s.traits;
+    const struct dlv_judgement j = dlv_judge(a, s.record, now);
+    dlv_subject_unlock(w);
+    return j;
+}
+
 void dlv_job_report(struct dlv_worker *w, struct job *job, struct conn *conn)
 {
-    struct pr_slice error;
     pr_mono now = pr_clock_now().mono;
+    uint64_t took = pr_mono_since(now, job->started.ms == 0 ? now : job->started);
+    job->duration_ms = took > UINT32_MAX ? UINT32_MAX : (uint32_t)took;
     job->for_events = pr_config_events_on(w->set->config);
     if (job->for_events)
         job->source_name = pr_arena_dup(&job->arena, dlv_dest_pool(job->core.dest));
-    if (conn != NULL) {
-        job->remote = pr_arena_dup(&job->arena, pr_slice_str(conn->remote));
-        job->tls = pr_arena_dup(&job->arena, pr_slice_str(conn->tls));
-        job->cipher = pr_arena_dup(&job->arena, pr_slice_str(conn->tls[0] == '\0' ? "" : conn->cipher));
-        job->verified = conn->verified;
-        job->proxy = pr_arena_dup(
-            &job->arena, pr_slice_str(dlv_conn_proxy(conn) == NULL ? "" : dlv_proxy_name(dlv_conn_proxy(conn))));
-        job->local = pr_arena_dup(&job->arena, pr_slice_str(conn->local));
-        if (job->for_events)
-            job->left_from = pr_arena_dup(&job->arena, pr_slice_str(dlv_conn_left_from(conn)));
-    }
-    uint64_t took = pr_mono_since(now, job->started.ms == 0 ? now : job->started);
-    job->duration_ms = took > UINT32_MAX ? UINT32_MAX : (uint32_t)took;
-    bool by_relay = conn != NULL && pr_config_pool_relay(conn->set->config, dlv_dest_pool(job->core.dest)) != NULL;
-    if (by_relay)
-        dlv_relay_defer_rejections(w, job);
-    if (conn != NULL && job->again_ms == 0 &&
-        job->envelope.kind != MAIL_KIND_CALLOUT) { /* not for faults of this machine */
-        job->again_ms = dlv_streaks_count(conn, job);
-        if (job->again_ms == 0)
-            job->again_ms = dlv_surplus_retry_ms(conn, job);
+    if (conn != NULL)
+        note_connection(job, conn);
+    if (conn != NULL && job->again_ms == 0 && job->envelope.kind != MAIL_KIND_CALLOUT)
         filter_statuses(w, job);
-    }
-    if (w->set->config->soft_bounce && job->envelope.kind != MAIL_KIND_CALLOUT)
-        defer_failures(job);
+
+    struct dlv_attempt attempt = dlv_attempt_facts(w, job, conn);
+    job->judged = judge(w, job, &attempt);
+    job->mail.results = job->judged.results;
+    job->mail.scope = job->judged.scope;
+
     if (job->journal_slot != DLV_JOURNAL_NO_SLOT)
         journal(w, job);
+    dlv_outages_note_cause(w, job, conn, attempt.hop);
     dlv_report_delivery(w, job);
-    dlv_outages_note_cause(w, job, conn);
     if (conn != NULL && pr_mail_kind(job->envelope.kind)->counted)
         dlv_outages_note(w, job);
-    if (conn != NULL && !conn->core.stranded)
-        dlv_record_job(w, job);
-    enum dlv_site site = dlv_result_site(&job->mail, &error);
-    if (conn != NULL && (conn->proxy_failed || conn->core.stranded)) {
-        site = DLV_SITE_UNTOUCHED;
-        /* The scope tells the shard whether the next hop has failed. */
-        job->mail.scope = PR_MIN(job->mail.scope, MAIL_SCOPE_MESSAGE);
-    }
-    if (by_relay)
-        dlv_relay_back_off(job, site, error);
     dlv_wait(w, job);
-    dlv_lane_done(w->lane, &job->core, site, error);
+    dlv_lane_done(w->lane, &job->core, job->judged.site, job->judged.reason);
     job->conn = NULL;
     dlv_contents_release(w, job);
     dlv_worker_touch(w);
@@ -146,6 +135,7 @@ void dlv_job_report(struct dlv_worker *w, struct job *job, struct conn *conn)
 void dlv_job_requeue(struct dlv_worker *w, struct job *job, struct conn *conn, bool free)
 {
     dlv_journal_drop(&w->journal, &job->journal_slot);
+    job->changed_family = false;
     if (dlv_lane_requeue(w->lane, &job->core, free, pr_clock_now().mono)) {
         job->conn = NULL;
         dlv_worker_touch(w);

@@ -1,7 +1,6 @@
 /* Sends what is due to the scheduler nodes at the end of each turn: sites of domains, jobs given back, results, inventories, credits,
  * requests to the gates. Each goes to the leader of its shard, in this order. */
 #include "common/base/alloc.h"
-#include "deliverer/core/refusal.h"
 #include "deliverer/core/stand_in.h"
 #include "deliverer/shell/link/jobs.h"
 #include "deliverer/shell/link/silences.h"
@@ -87,8 +86,9 @@ static void put_result(struct pr_arena *arena, const struct job *job, struct wir
         .signed_as = signatures_to_keep(job),
         .duration_ms = job->duration_ms,
         .hold = job->mail.hold,
-        .source_refused = dlv_result_source_refused(&job->mail, job->again_ms),
-        .again_ms = dlv_result_again_ms(&job->mail, job->again_ms),
+        .source_refused = job->judged.source_refused,
+        .source_slow = job->judged.source_slow,
+        .again_ms = job->judged.again_ms,
     };
 }
 

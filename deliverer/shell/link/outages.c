@@ -5,6 +5,7 @@
 #include "common/net/failures.h"
 #include "deliverer/core/outage.h"
 #include "deliverer/shell/connect/conn.h"
+#include "deliverer/shell/report.h"
 
 /* Apart, so that deliveries to our own mailboxes do not hide a blocked port 25. */
 enum { DEFAULT_ROUTE, MAILBOXES, SINGLE_DOMAINS, POOL_RELAYS };
@@ -14,8 +15,6 @@ static const char *const routes[] = {"the default route", "the routes to mailbox
 struct dlv_outages {
     pthread_mutex_t lock;
     struct dlv_outage of[PR_ARRAY_LEN(routes)];
-    _Atomic uint64_t
-        waiting; /* the last mail that we have deferred ourselves: a hash of its sender and recipient domain */
 };
 
 struct dlv_outages *dlv_outages_new(void)
@@ -40,46 +39,34 @@ void dlv_outages_hop_failed(const struct conn *c, struct pr_slice error)
         pr_server_failed(c->w->node->log, PR_NEXT_HOP, c->hop->text, error);
 }
 
-/* An agent always answers, and says in its status that the system behind it fails (RFC 3463 3.4, 3.5). */
-static void note_hop(const struct conn *c, const struct dlv_result *r)
+static void note_hop(const struct conn *c, const struct dlv_judgement *j)
 {
-    if (c->hop == NULL || c->hop->kind == PR_ROUTE_MX || c->hop->text == NULL || r->code == 0 ||
-        r->stage < MAIL_STAGE_MAIL)
-        return;
-    bool agent = c->hop->target != NULL && !pr_route_kind(c->hop)->refuses;
-    bool too_large = pr_slice_eq_str(r->enhanced, "4.3.4");
-    if (agent && !too_large &&
-        (pr_slice_starts(r->enhanced, PR_SLICE_LIT("4.3.")) || pr_slice_eq_str(r->enhanced, "4.4.1")))
-        dlv_outages_hop_failed(c, r->diagnostic);
-    else
+    if (j->culprit == DLV_CULPRIT_AGENT)
+        dlv_outages_hop_failed(c, j->reason);
+    else if (c->hop->kind != PR_ROUTE_MX && c->hop->text != NULL && j->results[0].code != 0 &&
+             j->results[0].stage >= MAIL_STAGE_MAIL)
         pr_server_works(c->w->node->log, PR_NEXT_HOP, c->hop->text);
 }
 
-/* RFC 3463: our system is wrongly configured, or cannot sign. A next hop without an address has its own problem. */
-static bool is_own_deferral(const struct dlv_result *r)
+void dlv_outages_note_cause(const struct dlv_worker *w, const struct job *job, const struct conn *conn,
+                            enum dlv_hop hop)
 {
-    return r->outcome == MAIL_OUTCOME_TEMP && r->code == 0 &&
-           ((r->stage != MAIL_STAGE_DNS && pr_slice_eq_str(r->enhanced, "4.3.5")) ||
-            (r->stage == MAIL_STAGE_MAIL && pr_slice_eq_str(r->enhanced, "4.7.5")));
-}
-
-void dlv_outages_note_cause(const struct dlv_worker *w, const struct job *job, const struct conn *conn)
-{
+    const struct dlv_judgement *j = &job->judged;
     const struct pr_failure f = {PR_PROBLEM_MAIL_STUCK, PR_SLICE_LIT("configuration"), "deferrals",
-                                 .for_ms = PR_FAILURE_KEPT_MS};
-    const struct dlv_result *r = &job->mail.results[0];
-    uint64_t mail = pr_hash(job->envelope.sender, pr_hash(job->key, 0));
+                                 .for_ms = PR_FAILURE_KEPT_MS,
+                                 .cause = pr_hash(job->envelope.sender, pr_hash(job->key, 0))};
     if (conn != NULL)
-        note_hop(conn, r);
-    if (is_own_deferral(r) && job->again_ms == 0) {
-        w->node->outages->waiting = mail;
+        note_hop(conn, j);
+    if (j->streak_ended)
+        dlv_report_accepting(w, job);
+    if (j->culprit == DLV_CULPRIT_SENDER)
+        dlv_report_refusing(w, job, hop != DLV_HOP_MX, j->reason);
+    if (j->culprit == DLV_CULPRIT_SETTINGS)
         pr_failure(w->node->log, f,
                    "Mail for %.*s waits for a cause on our side: %.*s. Correct that, and run `postrider queue flush`.",
-                   PR_SLICE_ARG(dlv_dest_name(job->core.dest)), PR_SLICE_ARG(r->diagnostic));
-    } else if (r->code != 0 && w->node->outages->waiting == mail) {
-        w->node->outages->waiting = 0;
-        pr_problem_end(w->node->log, f.kind, f.subject);
-    }
+                   PR_SLICE_ARG(dlv_dest_name(job->core.dest)), PR_SLICE_ARG(j->reason));
+    else if (j->results[0].code != 0)
+        pr_cause_end(w->node->log, f.kind, f.subject, f.cause);
 }
 
 void dlv_outages_note(const struct dlv_worker *w, const struct job *job)

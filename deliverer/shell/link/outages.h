@@ -10,7 +10,8 @@ void dlv_outages_note(const struct dlv_worker *w, const struct job *job);
 void dlv_outages_tell(const struct dlv_worker *w);
 /* Reports a next hop of the configuration that cannot be reached, or refuses our login. */
 void dlv_outages_hop_failed(const struct conn *c, struct pr_slice error);
-/* Reports a job that is deferred for a cause on our side, until such mail gets a reply. conn may be NULL. */
-void dlv_outages_note_cause(const struct dlv_worker *w, const struct job *job, const struct conn *conn);
+/* Tells the operator of the culprit in the job's judgement, or that it is one no longer. conn may be NULL. */
+void dlv_outages_note_cause(const struct dlv_worker *w, const struct job *job, const struct conn *conn,
+                            enum dlv_hop hop);
 
 #endif

@@ -63,17 +63,14 @@ void dlv_back_off(struct dlv_worker *w, const struct dlv_dest *d, const struct d
 
 void dlv_wait(struct dlv_worker *w, const struct job *job)
 {
-    const struct dlv_mail *m = &job->mail;
-    if (m->wait_ms == 0)
+    const struct dlv_backoff *b = &job->judged.backoff;
+    if (b->for_ms == 0)
         return;
-    pr_mono now = pr_clock_now().mono;
-    struct dlv_quiet_of of = {.about = m->about, .name = m->named, .destination = dlv_dest_name(job->core.dest)};
-    bool of_gate = dlv_backoff_is_wide(m->about);
-    if (of_gate && m->heed.how != MAIL_HEED_SLOW)
-        dlv_lane_silence(w->lane, job->core.dest, m->wait_ms, m->about == MAIL_SILENCE_SITE, now);
-    bool named = of_gate || of.name.len > 0; /* a report of a failure has no sender, and always goes */
-    if (named)
-        dlv_back_off(w, job->core.dest, &(struct dlv_backoff){of, m->heed, m->rule, m->wait_ms, false}, m->refusal);
+    bool of_gate = dlv_backoff_is_wide(b->of.about);
+    if (of_gate && b->heed.how != MAIL_HEED_SLOW)
+        dlv_lane_silence(w->lane, job->core.dest, b->for_ms, b->of.about == MAIL_SILENCE_SITE, pr_clock_now().mono);
+    if (of_gate || b->of.name.len > 0) /* a report of a failure has no sender, and always goes */
+        dlv_back_off(w, job->core.dest, b, job->judged.reason);
 }
 
 /* ---- mail that must wait ---- */

@@ -9,7 +9,7 @@
 /* Like dlv_must_wait, for a content in chunks, whose author and signatures are known only when its head has
  * come. */
 bool dlv_header_must_wait(struct dlv_worker *w, struct job *job, struct pr_slice head, struct dlv_verdict *ret);
-/* Applies the silence that the host asked for, if it did. */
+/* Starts the back-off in the job's judgement, if it has one. */
 void dlv_wait(struct dlv_worker *w, const struct job *job);
 /* The host wants no mail of this sender or tenant now; *ret defers it. */
 bool dlv_must_wait(struct dlv_worker *w, struct job *job, struct dlv_verdict *ret);

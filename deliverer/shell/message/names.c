@@ -57,12 +57,3 @@ void dlv_job_names(const struct dlv_worker *w, const struct job *job, struct pr_
     add_signers(m->prefix, arena, ret); /* our own signatures, once they are made */
     add_signers(header, arena, ret);
 }
-
-void dlv_wait_name(const struct dlv_worker *w, struct job *job)
-{
-    struct dlv_names names;
-    if (job->mail.wait_ms == 0)
-        return;
-    dlv_job_names(w, job, &job->arena, &names);
-    dlv_backoff_name(&job->mail, &names);
-}

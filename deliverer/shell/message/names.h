@@ -11,7 +11,5 @@ void dlv_author_of(struct pr_slice content, struct pr_buf *out);
 /* Sets only the author and the signers, from the header at the beginning of the content. */
 void dlv_content_names(struct pr_slice content, struct pr_arena *arena, struct dlv_names *ret);
 void dlv_job_names(const struct dlv_worker *w, const struct job *job, struct pr_arena *arena, struct dlv_names *ret);
-/* Settles which mail the back-off in job->mail is about, if there is one. */
-void dlv_wait_name(const struct dlv_worker *w, struct job *job);
 
 #endif

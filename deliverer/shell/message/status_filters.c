@@ -83,6 +83,7 @@ static void change(struct dlv_result *r, struct pr_slice text_before, struct pr_
     if (!is_failure_status(status) || text.len == 0)
         return;
     r->outcome = status.ptr[0] == '5' ? MAIL_OUTCOME_PERM : MAIL_OUTCOME_TEMP;
+    r->filtered = true;
     r->enhanced = pr_arena_dup(arena, status);
     if (!pr_slice_eq(text, text_before)) {
         r->code = 0; /* these are no longer the host's words */
@@ -124,14 +125,11 @@ struct slow_pattern dlv_status_filters_apply(const struct status_filters *f, con
         return slow;
     const struct pr_conf_names files = pr_route_status_filter(c, route);
     for (struct dlv_result *r = m->results; r < m->results + m->group->n_rcpts; r++) {
-        enum mail_outcome before = r->outcome;
         for (size_t i = 0; i < files.n; i++) {
             const struct pr_patterns *patterns = pr_map_get_str(&f->by_file, pr_slice_str(files.names[i]));
             if (patterns != NULL && apply(patterns, remote, r, m->arena, &slow))
                 break;
         }
-        if (r->outcome == MAIL_OUTCOME_PERM && before != r->outcome) /* the next message gets its own attempt at once */
-            m->scope = PR_MIN(m->scope, MAIL_SCOPE_MESSAGE);
     }
     return slow;
 }

@@ -122,3 +122,11 @@ def test_family_that_is_off(shared, domain):
     """A missing address family on our side is not the domain's fault, and the reason says so."""
     shared.dns.mx(domain, (10, f"six.{domain}", "2001:db8::1"))
     assert "delivery.ipv6 is off" in deferred(shared, shared.submit(f"u@{domain}"), 1)
+
+
+def test_next_host_when_the_first_hangs_up_after_the_content(shared, mx, domain):
+    first, second = hosts(shared, mx, domain, {"eod": Drop()}, {})
+    id_ = shared.submit(f"u@{domain}")
+    second.one(f"u@{domain}")
+    assert len(first.sessions) == 1
+    assert shared.log("deliverer").wait("delivery", id=id_)[0]["status"] == "delivered"

@@ -85,7 +85,8 @@ static void on_reply(struct run *r, struct pr_slice rest)
     struct dlv_mail *m = &attempt(r, &rest)->mail;
     enum mail_stage stage = (enum mail_stage)ONE_OF(r, word(&rest), pr_mail_stage_names);
     uint16_t code = (uint16_t)number(r, word(&rest));
-    struct dlv_verdict v = code == 0 ? dlv_verdict_own(MAIL_OUTCOME_TEMP, MAIL_SCOPE_SITE, stage, "4.4.2", "lost")
+    enum mail_outcome lost = stage == MAIL_STAGE_BODY ? MAIL_OUTCOME_UNKNOWN : MAIL_OUTCOME_TEMP;
+    struct dlv_verdict v = code == 0 ? dlv_verdict_own(lost, MAIL_SCOPE_SITE, stage, "4.4.2", "lost")
                                      : dlv_verdict_make(stage, code, rest);
     size_t i = 0;
     if (code >= 400 && dlv_refusal_needs_class(&v))
@@ -104,33 +105,35 @@ static void on_reply(struct run *r, struct pr_slice rest)
 static void on_retry(struct run *r, struct pr_slice rest)
 {
     letter(r, rest)->mail = (struct dlv_mail){.results = NULL};
+    letter(r, rest)->judged.results = NULL;
 }
 static void on_later(struct run *r, struct pr_slice rest) { r->now = pr_mono_add(r->now, duration(r, rest)); }
 
-static void weigh(struct run *r, struct letter *m)
+/* An attempt is judged once, when the first line asks for it. */
+static const struct dlv_judgement *judged(struct run *r, struct letter *m)
 {
-    const struct dlv_trait_names names = {{[TRAIT_RECIPIENT] = m->rcpts[0].address,
-                                           [TRAIT_DOMAIN] = m->group.domain,
-                                           [TRAIT_SENDER] = m->envelope.sender}};
-    struct dlv_attempt_facts a = {dlv_traits_hash(&names), m->names.source, r->now, PR_MAX(r->threshold, 1u),
-                                  PR_MAX(r->domains, 1u)};
-    a.traits.of[TRAIT_MESSAGE] = (uint64_t)(m - r->mails) + 1;
-    dlv_judge(&r->record, &a, &m->mail, r->now);
+    static const struct refusal_facts about_mail[RCPTS] = {{.about_mail = true}};
+    const struct dlv_trait_names names = {{[TRAIT_DOMAIN] = m->group.domain, [TRAIT_SENDER] = m->envelope.sender}};
+    struct dlv_attempt a = {
+        &m->mail,          about_mail,          r->rule, m->names, dlv_traits_hash(&names), 1, .started = r->now,
+        .hop = DLV_HOP_MX, .many_domains = true};
+    a.rule.threshold = r->threshold;
+    a.rule.domains = r->domains;
+    a.traits.of[TRAIT_MESSAGE] = pr_hash_u64((uint64_t)(m - r->mails) + 1);
+    if (m->judged.results == NULL)
+        m->judged = dlv_judge(&a, &r->record, r->now);
+    m->mail.scope = m->judged.scope;
+    return &m->judged;
 }
 
 static void on_backoff(struct run *r, struct pr_slice rest)
 {
-    struct letter *l = attempt(r, &rest);
-    struct dlv_mail *m = &l->mail;
+    const struct dlv_backoff *b = &judged(r, attempt(r, &rest))->backoff;
     pr_mono until;
-    if (m->wait_ms > 0)
-        dlv_backoff_name(m, &l->names);
-    weigh(r, l);
-    match(r, "back-off", word(&rest), pr_slice_str(m->wait_ms == 0 ? "none" : pr_mail_silences[m->about]));
-    match(r, "name", rest, m->named);
-    const struct dlv_backoff b = {{m->about, m->named, DESTINATION}, m->heed, m->rule, m->wait_ms, false};
-    if (m->wait_ms > 0)
-        (void)dlv_backoff_note(&r->quiet, &b, r->now, &until);
+    match(r, "back-off", word(&rest), pr_slice_str(b->for_ms == 0 ? "none" : pr_mail_silences[b->of.about]));
+    match(r, "name", rest, b->of.name);
+    if (b->for_ms > 0)
+        (void)dlv_backoff_note(&r->quiet, b, r->now, &until);
 }
 
 static void on_waits(struct run *r, struct pr_slice rest)
@@ -149,14 +152,13 @@ static void on_waits(struct run *r, struct pr_slice rest)
 static void on_site(struct run *r, struct pr_slice rest)
 {
     static const char *const names[] = {"ok", "failed", "untouched"};
-    struct pr_slice error;
-    enum dlv_site site = dlv_result_site(&attempt(r, &rest)->mail, &error);
+    enum dlv_site site = judged(r, attempt(r, &rest))->site;
     match(r, "site", rest, pr_slice_str(names[site]));
 }
 
 static void on_again(struct run *r, struct pr_slice rest)
 {
-    uint64_t ms = dlv_result_again_ms(&attempt(r, &rest)->mail, 0);
+    uint64_t ms = judged(r, attempt(r, &rest))->again_ms;
     if (ms != duration(r, rest))
         fail(r, "another pause than", rest);
 }

@@ -5,7 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/mail/client/client.h"
 #include "deliverer/core/backoff.h"
-#include "deliverer/core/results/record.h"
+#include "deliverer/core/results/judgement.h"
 #include "deliverer/core/other_host.h"
 #include "deliverer/core/refusal.h"
 #include "deliverer/core/route.h"
@@ -22,6 +22,7 @@ struct letter {
     uint64_t size;
     struct dlv_mail mail;
     struct dlv_names names;
+    struct dlv_judgement judged;
 };
 
 struct run {

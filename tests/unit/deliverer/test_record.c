@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "deliverer/core/results/judgement.h"
+#include "deliverer/core/results/charge.h"
 #include "deliverer/core/results/pause.h"
 
 enum { MINUTE_MS = 60000 };
@@ -28,18 +28,17 @@ static struct dlv_traits mail(struct place *p, unsigned sender, unsigned domain)
 /* True: the destination is charged. threshold: of a rule that asks for a back-off; 0: there is none. */
 static bool judge(struct place *p, struct dlv_traits traits, uint16_t code, unsigned threshold)
 {
-    struct dlv_result result = {
-        .decided = true, .outcome = code == 250 ? MAIL_OUTCOME_DELIVERED : MAIL_OUTCOME_TEMP, .code = code};
-    struct dlv_mail m = {.envelope = &(struct mail_envelope){0},
-                         .group = &(struct mail_group){.n_rcpts = 1},
-                         .results = &result,
-                         .scope = MAIL_SCOPE_SITE,
-                         .stage = MAIL_STAGE_BODY,
-                         .rule = PR_SLICE_LIT("rule"),
-                         .wait_ms = threshold > 0 ? MINUTE_MS : 0,
-                         .about = MAIL_SILENCE_SITE};
-    dlv_judge(&p->record, &(struct dlv_attempt_facts){traits, .started = p->now, .threshold = threshold}, &m, p->now);
-    return m.scope == MAIL_SCOPE_SITE;
+    const struct dlv_backoff backoff = {
+        {.about = MAIL_SILENCE_SITE}, .rule = PR_SLICE_LIT("rule"), .for_ms = MINUTE_MS};
+    const struct dlv_backoff_request request = {&backoff, MAIL_STAGE_BODY, threshold, 1};
+    if (code == 250) {
+        dlv_record_clear(&p->record, ENTRY_FAILED, &traits);
+        dlv_clear_by_delivery(&p->record, &traits, p->now, p->now);
+        return false;
+    }
+    if (threshold > 0 && dlv_charge_backoff(&p->record, &traits, &request, p->now) == TRAIT_DESTINATION)
+        return true;
+    return dlv_charge_failure(&p->record, &traits, p->now) && threshold == 0;
 }
 
 static bool fails(struct place *p, struct dlv_traits m) { return judge(p, m, 451, 0); }

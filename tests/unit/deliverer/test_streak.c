@@ -56,7 +56,7 @@ static void attempt(struct history *h, struct message *m, unsigned path)
     h->rejected[path] += hit && is_new;
     m->queued = streak != STREAK_NONE;
     if (streak == STREAK_CERTAIN)
-        r->reported_reply = REPLY;
+        dlv_streak_reported(r, &x);
     expect(h, m, !hit || m->queued, "it bounces, though all such mail is rejected");
     expect(h, m, !hit || h->rejected[path] < CERTAIN_BY || streak == STREAK_CERTAIN, "nobody is told");
     expect(h, m, hit || streak != STREAK_CERTAIN, "a stray rejection holds back other mail");

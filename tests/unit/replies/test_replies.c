@@ -259,33 +259,36 @@ static void test_each_sample_reaches_its_rule(void **state)
     pr_replies_free(r);
 }
 
-static void test_which_refusals_are_counted(void **state)
+static void test_what_a_refusal_is_about(void **state)
 {
     static const struct {
         const char *reply;
         enum mail_stage stage;
-        bool direct, by_smarthost;
+        bool about_mail, usual_at_relay;
     } rows[] = {
-        {"550 5.1.1 User unknown", MAIL_STAGE_RCPT, false, false},
-        {"550 5.1.1 User unknown", MAIL_STAGE_BODY, false, false},
-        {"552 5.2.2 Mailbox full", MAIL_STAGE_RCPT, false, false},
-        {"552 5.3.4 Message too big", MAIL_STAGE_MAIL, false, false},
-        {"554 5.7.1 Virus found", MAIL_STAGE_BODY, false, false},
-        {"550 No", MAIL_STAGE_RCPT, false, true},
-        {"554 5.7.1 Relay access denied", MAIL_STAGE_RCPT, false, true},
-        {"554 5.7.1 <ann@a.example>: Recipient address rejected: Access denied", MAIL_STAGE_RCPT, false, true},
-        {"554 This account has been disabled", MAIL_STAGE_BODY, false, true},
-        {"521 No mail here", MAIL_STAGE_GREETING, false, true},
-        {"550 No", MAIL_STAGE_MAIL, true, true},
-        {"554 5.7.1 <app@b.example>: Sender address rejected: Access denied", MAIL_STAGE_RCPT, true, true},
-        {"554 Message rejected: Email address is not verified: app@b.example", MAIL_STAGE_BODY, true, true},
+        {"550 5.1.1 User unknown", MAIL_STAGE_RCPT, true, true},
+        {"550 5.1.1 User unknown", MAIL_STAGE_BODY, true, true},
+        {"552 5.3.4 Message too big", MAIL_STAGE_MAIL, true, true},
+        {"554 5.7.1 Virus found", MAIL_STAGE_BODY, true, true},
+        {"552 5.2.2 Mailbox full", MAIL_STAGE_RCPT, true, false},
+        {"550 No", MAIL_STAGE_RCPT, true, false},
+        {"554 5.7.1 Relay access denied", MAIL_STAGE_RCPT, true, false},
+        {"554 5.7.1 <ann@a.example>: Recipient address rejected: Access denied", MAIL_STAGE_RCPT, true, false},
+        {"554 This account has been disabled", MAIL_STAGE_BODY, true, false},
+        {"521 No mail here", MAIL_STAGE_GREETING, true, false},
+        {"550 No", MAIL_STAGE_MAIL, false, false},
+        {"554 5.7.1 <app@b.example>: Sender address rejected: Access denied", MAIL_STAGE_RCPT, false, false},
+        {"554 Message rejected: Email address is not verified: app@b.example", MAIL_STAGE_BODY, false, false},
     };
+    struct pr_replies *rules = rules_of("hostname: mail.example.org", &(struct faults){0});
     (void)state;
     for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
         const struct pr_refusal r = refusal_of(rows[i].stage, rows[i].reply);
-        if ((pr_refusal_hash(&r, false) != 0) != rows[i].direct || (pr_refusal_hash(&r, true) != 0) != rows[i].by_smarthost)
+        const struct refusal_facts f = pr_refusal_read(rules, &r);
+        if (f.about_mail != rows[i].about_mail || f.usual_at_relay != rows[i].usual_at_relay)
             fail_msg("%s", rows[i].reply);
     }
+    pr_replies_free(rules);
 }
 
 int main(void)
@@ -294,7 +297,7 @@ int main(void)
         cmocka_unit_test(test_causes),
         cmocka_unit_test(test_shipped),
         cmocka_unit_test(test_each_sample_reaches_its_rule),
-        cmocka_unit_test(test_which_refusals_are_counted),
+        cmocka_unit_test(test_what_a_refusal_is_about),
         cmocka_unit_test(test_own_rules_come_first),
         cmocka_unit_test(test_other_file),
         cmocka_unit_test(test_long_reply),
