@@ -6,6 +6,7 @@
 #include "scheduler/shard/limits/shard_pools.h"
 #include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/shard/limits/shard_sites.h"
+#include "scheduler/shard/limits/shard_slow_paths.h"
 #include "scheduler/shard/limits/shard_stops.h"
 #include "scheduler/shard/limits/shard_suspend.h"
 #include "scheduler/shard/limits/shard_warmup.h"
@@ -37,6 +38,7 @@ struct search {
     const char *destination;
     const struct pr_conf_source *failed; /* the relay at which the mail has failed, or NULL */
     bool depends;                        /* on what may leave from a new source */
+    uint64_t slow_ms;                    /* for is_quick */
 };
 
 /* As the core sees it, which would otherwise release mail before it has moved. */
@@ -86,6 +88,21 @@ static const struct pr_conf_source *find_source(struct search *x, pr_source_has_
     return source != NULL && fits(x, source) ? source : NULL;
 }
 
+static bool is_quick(void *data, const struct pr_conf_source *source)
+{
+    const struct search *x = data;
+    return can_be_used(data, source) && !sched_shard_path_is_slow(x->s, x->destination, source, x->slow_ms);
+}
+
+/* If all sources are slow, any is better than the one that has just been found so. NULL: there is none. */
+static const struct pr_conf_source *find_quick(struct search *x)
+{
+    x->slow_ms = UINT64_MAX;
+    const struct pr_conf_source *source = find_source(x, is_quick);
+    x->slow_ms = SLOW_PATH_PATIENCE_MS;
+    return source != NULL ? source : find_source(x, is_quick);
+}
+
 static bool is_present(void *data, const struct pr_conf_source *source)
 {
     return sched_shard_has_source(((const struct search *)data)->s, source);
@@ -132,8 +149,10 @@ static const struct pr_conf_source *unless_callout(struct search *x, const struc
 /* A host that greylists takes a message only from the address that has tried it before. */
 static const struct pr_conf_source *source_for(struct shard *s, struct flow_entry *f, const char *destination)
 {
-    struct search x = {s, f, destination, failed_relay(s, f), false};
+    struct search x = {s, f, destination, .failed = failed_relay(s, f)};
     const struct pr_conf_source *source = f->tried.len == 0 ? NULL : find_source(&x, has_counted);
+    if (source == NULL && f->class_ == MAIL_CLASS_TRANSACTIONAL)
+        source = find_quick(&x);
     if (source == NULL)
         source = choose_source(&x);
     if (source != NULL && pr_source_is_relay(source))
@@ -144,8 +163,14 @@ static const struct pr_conf_source *source_for(struct shard *s, struct flow_entr
 
 bool sched_shard_flow_fails_over(struct shard *s, const struct flow_entry *f, const struct pr_conf_source *relay)
 {
-    struct search x = {s, f, f->refusing != NULL ? f->refusing : f->destination, relay, false};
+    struct search x = {s, f, f->refusing != NULL ? f->refusing : f->destination, .failed = relay};
     return failed_relay(s, f) == NULL && find_source(&x, is_unblocked) != NULL;
+}
+
+bool sched_shard_flow_has_quicker(struct shard *s, const struct flow_entry *f)
+{
+    struct search x = {s, f, .destination = f->refusing != NULL ? f->refusing : f->destination};
+    return sched_shard_flow_is_watched(f) && find_quick(&x) != NULL;
 }
 
 /* Mail stays at its own destination, which holds it back, while that is suspended or its site is not known yet. */
@@ -184,7 +209,9 @@ void sched_shard_flow_added(struct shard *s, const struct pr_fsm_flow *flow, boo
     pr_list_init(&f->of_home);
     pr_list_init(&f->of_movable);
     pr_list_init(&f->of_warmup);
+    pr_list_init(&f->of_watched);
     find_way(s, f, &f->destination, &f->source, &f->refusing);
+    sched_shard_slow_paths_list(s, f, false);
     pr_assert(pr_map_put(&s->flow_ids, f->flow_id, f) == NULL);
     sched_shard_room_count(s, flow->tenant, true);
     struct sched_flow_spec spec = {
@@ -214,6 +241,7 @@ static void flow_free(struct shard *s, struct flow_entry *f)
     sched_shard_site_leave(s, f);
     pr_list_remove(&f->of_movable);
     pr_list_remove(&f->of_warmup);
+    pr_list_remove(&f->of_watched);
     free_way(f);
     pr_free(f);
 }
@@ -236,6 +264,7 @@ bool sched_shard_flow_arrange(struct shard *s, struct flow_entry *f)
     f->destination = now.destination;
     f->source = now.source;
     f->refusing = now.refusing;
+    sched_shard_slow_paths_list(s, f, moved);
     bool counted = sched_shard_warmup_counted(s, f, f->source);
     if (!counted) /* before it reaches a source that has not counted it */
         sched_flow_counted(s->sched, sched_shard_now(s), f->flow_id, false);

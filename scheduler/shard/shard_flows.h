@@ -2,6 +2,7 @@
 #ifndef PR_SCHEDULER_SHARD_SHARD_FLOWS_H
 #define PR_SCHEDULER_SHARD_SHARD_FLOWS_H
 
+#include "scheduler/core/progress.h"
 #include "scheduler/shard/shard_internal.h"
 
 /* In place of the campaign in a flow's tenant: see mail/shard_campaigns.h. */
@@ -20,7 +21,10 @@ struct flow_entry {
     struct pr_list of_home;
     struct pr_list of_warmup; /* shard_warmup.c */
     uint64_t warmup_turn;
-    struct pr_slice tried; /* the day, and new source or relay, of its mail's earlier attempt; empty: none */
+    struct pr_list of_watched; /* shard_slow_paths.c */
+    struct progress progress;
+    uint64_t left_behind;  /* jobs that have left by an earlier source */
+    struct pr_slice tried; /* the day and source of its mail's earlier attempt; empty: none */
     bool dropping;         /* a command to drop it is on its way: no job may be reserved for it */
 };
 
@@ -39,6 +43,8 @@ void sched_shard_sources_look(struct shard *s);
 bool sched_shard_has_source(const struct shard *s, const struct pr_conf_source *source);
 /* The flow's mail has failed at this relay, and at none before, and another source of its pool can take it now. */
 bool sched_shard_flow_fails_over(struct shard *s, const struct flow_entry *f, const struct pr_conf_source *relay);
+/* A source of its pool can take the flow's mail, and has not been found slow just now. */
+bool sched_shard_flow_has_quicker(struct shard *s, const struct flow_entry *f);
 /* limits/shard_pools.c: the sources that the message may leave from; see config.h. Allocated in s->turn. */
 struct pr_slice sched_shard_draw_sources(struct shard *s, const struct wire_enqueue_item *it);
 

@@ -54,6 +54,7 @@ struct shard {
     struct shard_backlog *backlog;
     struct shard_batch *batch;
     struct shard_blocked *blocked;
+    struct shard_slow_paths *slow_paths;
     struct shard_campaigns *campaigns;
     struct shard_pools *pools;
     struct shard_pool_changes *pool_changes;

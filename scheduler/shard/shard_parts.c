@@ -68,6 +68,7 @@ const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_sweep_part,
     &sched_shard_life_part,
     &sched_shard_silences_part,
+    &sched_shard_slow_paths_part, /* asks the next part to move flows */
     &sched_shard_blocked_part,
     &sched_shard_content_part,
     &sched_shard_unpack_part,

@@ -20,6 +20,7 @@ enum {
     ARRANGED_MAX = 20000, /* flows in one second */
     HASTENED_MAX = 1000,  /* messages in HASTENED_MS */
     HASTENED_MS = 10000,
+    QUICK_MOVES = 3, /* each uses up a step of the retry schedule */
 };
 static const uint64_t again_max_ms = 7ULL * 24 * 3600 * 1000;
 
@@ -151,11 +152,13 @@ static bool may_hasten(struct shard *s)
     return s->blocked->hastened++ < HASTENED_MAX;
 }
 
-uint64_t sched_shard_due(struct shard *s, uint32_t flow_id, const struct wire_result *r,
+uint64_t sched_shard_due(struct shard *s, const struct pr_qread_group *g, const struct wire_result *r,
                          const struct pr_conf_source *failed_relay, uint64_t due_ms)
 {
     uint64_t now_ms = sched_shard_now(s).wall.ms, again_ms = PR_MIN(r->again_ms, again_max_ms);
-    const struct flow_entry *f = pr_map_get(&s->flow_ids, flow_id);
+    const struct flow_entry *f = pr_map_get(&s->flow_ids, g->flow_id);
+    if (r->source_slow && f != NULL && g->attempt < QUICK_MOVES && sched_shard_flow_has_quicker(s, f))
+        return PR_MIN(due_ms, now_ms + AGAIN_MS);
     /* A relay's back-off holds the message until the relay or another source can take it. */
     if (failed_relay != NULL ? (r->source_refused && f->tried.len == 0) || sched_shard_flow_fails_over(s, f, failed_relay)
                              : r->source_refused && has_other_way(s, f))
@@ -172,6 +175,8 @@ void sched_shard_flow_list(struct shard *s, struct flow_entry *f)
     if (f->class_ == MAIL_CLASS_TRANSACTIONAL || may_be_relayed(s->config, f->class_) || pr_config_has_pool_relays(s->config))
         pr_list_push_back(&s->blocked->movable, &f->of_movable);
 }
+
+void sched_shard_blocked_arrange(struct shard *s) { s->blocked->turn++; }
 
 void sched_shard_blocked_follow(struct shard *s)
 {

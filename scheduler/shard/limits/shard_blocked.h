@@ -15,7 +15,7 @@ const char *sched_shard_relay(const struct shard *s, const struct flow_entry *f,
                               const char *source);
 /* When a message that was not delivered is tried again. due_ms: with the usual pause, which may be shortened: if it can
  * go another way, or the host has said when it wants such mail. failed_relay: the attempt's source if it is a relay. */
-uint64_t sched_shard_due(struct shard *s, uint32_t flow_id, const struct wire_result *r,
+uint64_t sched_shard_due(struct shard *s, const struct pr_qread_group *g, const struct wire_result *r,
                          const struct pr_conf_source *failed_relay, uint64_t due_ms);
 /* Called whenever the flow is arranged. */
 void sched_shard_flow_list(struct shard *s, struct flow_entry *f);
@@ -24,6 +24,8 @@ bool sched_shard_rate_asked(const struct shard *s, struct pr_slice destination, 
                             struct mail_heed *ret);
 /* ADMIN_WAYS */
 void sched_shard_ways(struct shard *s, struct admin_request *r);
+/* The flows that may take another way are arranged again within a second. */
+void sched_shard_blocked_arrange(struct shard *s);
 /* Applies what has changed in the node's book of silences. It also runs once a second. */
 void sched_shard_blocked_follow(struct shard *s);
 

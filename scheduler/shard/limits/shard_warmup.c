@@ -5,7 +5,7 @@
  * deliverer has, so their mail waits and takes no connections from others. The next day they come back, some thousand in a second.
  *
  * A message that a host has deferred is filed in a flow whose pool also names the day and the source. For the rest of that day the flow
- * stays with the source and needs no ticket. Without new sources nothing of this exists. */
+ * stays with the source and needs no ticket. So does transactional mail that may have been greylisted, because its usual flow may move. */
 #include "scheduler/shard/limits/shard_warmup.h"
 
 #include <inttypes.h>
@@ -17,6 +17,7 @@
 #include "scheduler/shard/limits/shard_pools.h"
 #include "scheduler/shard/limits/shard_quota.h"
 #include "scheduler/shard/limits/shard_silence.h"
+#include "scheduler/shard/limits/shard_slow_paths.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_flows.h"
 #include "scheduler/shard/shard_parts.h"
@@ -103,13 +104,17 @@ bool sched_shard_warmup_spent(struct shard *s, const struct flow_entry *f, const
     return spent;
 }
 
-struct pr_slice sched_shard_warmup_pool(struct shard *s, uint32_t flow_id, struct pr_slice source, bool heard)
+struct pr_slice sched_shard_warmup_pool(struct shard *s, uint32_t flow_id, struct pr_slice source, bool heard, bool slow)
 {
     bool relay = pr_config_pool_relay(s->config, source) != NULL;
-    const struct flow_entry *f = relay || (heard && s->warmup != NULL) ? pr_map_get(&s->flow_ids, flow_id) : NULL;
+    const struct flow_entry *f = relay || heard ? pr_map_get(&s->flow_ids, flow_id) : NULL;
     struct pr_warmup w;
     struct pr_buf text = {0};
-    if (f == NULL || !(relay || pr_config_warmup(s->config, source, pr_slice_str(f->destination), &w)))
+    if (f == NULL || source.len == 0)
+        return PR_SLICE_LIT("");
+    if (!relay && slow && sched_shard_flow_is_watched(f))
+        return f->tried.len > 0 ? pr_arena_dup(&s->turn, f->pool) : PR_SLICE_LIT("");
+    if (!relay && !sched_shard_flow_is_watched(f) && (s->warmup == NULL || !pr_config_warmup(s->config, source, pr_slice_str(f->destination), &w)))
         return PR_SLICE_LIT("");
     uint64_t counted_on = heard ? today(s) : 0;
     pr_buf_printf(&text, "%.*s%c%" PRIu64 "/%.*s", PR_SLICE_ARG(f->pool), TRIED_MARK, counted_on, PR_SLICE_ARG(source));

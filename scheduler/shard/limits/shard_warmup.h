@@ -18,8 +18,10 @@ void sched_shard_warmup_slowed(struct shard *s, struct pr_slice path, const stru
 bool sched_shard_warmup_spent(struct shard *s, const struct flow_entry *f, const struct pr_conf_source *source,
                               const char *destination);
 /* The pool of the flow in which mail waits that a host has deferred when it came from this source, or that has failed
- * at this relay. Empty: the one that it has. heard: the host has answered, so the attempt has used a ticket. */
-struct pr_slice sched_shard_warmup_pool(struct shard *s, uint32_t flow_id, struct pr_slice source, bool heard);
+ * at this relay. Empty: the one that it has. heard: the host has answered, so the attempt has used a ticket.
+ * slow: as source_slow in its result. */
+struct pr_slice sched_shard_warmup_pool(struct shard *s, uint32_t flow_id, struct pr_slice source, bool heard,
+                                        bool slow);
 /* Sets the flow's `pool` and `tried` from such a text. */
 void sched_shard_warmup_parse(struct flow_entry *f, struct pr_slice pool);
 /* True: the flow holds notices (sched_shard_mark_notice). */

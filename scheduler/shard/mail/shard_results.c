@@ -12,6 +12,7 @@
 #include "scheduler/shard/limits/shard_blocked.h"
 #include "scheduler/shard/limits/shard_members.h"
 #include "scheduler/shard/limits/shard_room.h"
+#include "scheduler/shard/limits/shard_slow_paths.h"
 #include "scheduler/shard/limits/shard_warmup.h"
 #include "scheduler/shard/mail/shard_backlog.h"
 #include "scheduler/shard/reports/shard_dsn.h"
@@ -362,7 +363,7 @@ static uint64_t next_due(struct shard *s, const struct work *w, uint64_t usual_m
 {
     struct sched_times t = sched_shard_times(s, w->msg.envelope, w->msg.received_ms);
     uint64_t now = sched_shard_now(s).wall.ms;
-    uint64_t due = sched_shard_due(s, w->group.flow_id, w->in, w->failed_relay, usual_ms);
+    uint64_t due = sched_shard_due(s, &w->group, w->in, w->failed_relay, usual_ms);
     if (w->n_open > w->n_aborted)
         due = sched_shard_room_for_retry(s, pr_mail_tenant_of(w->msg.tenant), due);
     due = sched_times_by_deadline(&t, now, due);
@@ -429,10 +430,11 @@ static void on_result(struct shard *s, const struct peer *from, const struct wir
                              .site_failure = in->scope == MAIL_SCOPE_SITE && w.n_pending > 0,
                              .expiry = {sched_shard_spared_ms(s, w.msg.msg_id) > 0 || w.msg.held || aborted || w.n_pending == 0
                                             ? 0 : sched_shard_flow_expiry(s, &w.msg, w.group.flow_id)}};
+    sched_shard_slow_paths_job_ends(s, &ref, in);
     struct pr_slice pool = {0};
     if (w.n_pending > 0) {
         struct pr_slice source = sched_attempt_source(s->sched, &ref);
-        pool = sched_shard_warmup_pool(s, w.group.flow_id, source, !r.unheard);
+        pool = sched_shard_warmup_pool(s, w.group.flow_id, source, !r.unheard, in->source_slow);
         w.failed_relay = pool.len > 0 ? pr_config_pool_relay(s->config, source) : NULL;
     }
     if (pr_mail_kind(w.envelope.kind)->counted)
@@ -513,6 +515,7 @@ void sched_shard_on_return(struct shard *s, const struct peer *from, const struc
         if (sched_where(s->sched, refs[i].msg_id, refs[i].group) == SCHED_ON_DISK)
             continue; /* cancelled because its message has ended */
         sched_shard_note_returned(s, &refs[i]);
+        sched_shard_slow_paths_job_ends(s, &refs[i], NULL);
         pr_metric_inc1(s->o.metrics, SM_DISPATCHES, SM_DISPATCH_RETURNED);
     }
     sched_returned(s->sched, sched_shard_now(s), from->lane_id, refs, m->n, reasons[m->reason]);

@@ -7,6 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "scheduler/shard/admin/shard_actions.h"
+#include "scheduler/shard/limits/shard_slow_paths.h"
 #include "scheduler/shard/mail/shard_campaigns.h"
 #include "scheduler/shard/reports/confirmations.h"
 #include "scheduler/shard/reports/shard_suppress.h"
@@ -55,6 +56,13 @@ static bool is_stopped(struct shard *s, const struct pr_qread_lease *l)
     return suspended || sched_shard_campaign_restrains(s, flow, &ref) || sched_shard_action_stops(s, l->msg_id) ||
            (s->take_back->searched.ms == 0 && pr_fsm_counters(s->fsm)->held > 0 &&
             pr_qread_message(s->stage, l->msg_id, &s->turn, &m) == 0 && m.held);
+}
+
+static enum take_back_cause by_slow_path(struct shard *s, const struct pr_qread_lease *l, const struct held_job *j)
+{
+    if (j->cause == TAKE_BACK_STALLED || !s->take_back->news[TAKE_BACK_STOPPED])
+        return j->cause;
+    return sched_shard_slow_paths_recall(s, &(struct sched_ref){l->msg_id, l->group, l->attempt_id});
 }
 
 /* ---- asking ---- */
@@ -117,9 +125,12 @@ static bool on_lease(void *data, const struct pr_qread_lease *l)
     if (checks_list(s) && !j->has_slots)
         j = with_slots(s, l, j);
     pr_free(pr_map_put(&t->jobs, l->attempt_id, j));
+    enum take_back_cause slow = by_slow_path(s, l, j);
     if (j->cause == TAKE_BACK_LISTED || (checks_list(s) && is_listed(s, l, j)))
         want_back(s, l, j, TAKE_BACK_LISTED);
-    else if (!j->begun && (j->cause == TAKE_BACK_STOPPED || (t->news[TAKE_BACK_STOPPED] && is_stopped(s, l))))
+    else if (slow == TAKE_BACK_STALLED)
+        want_back(s, l, j, TAKE_BACK_STALLED);
+    else if (!j->begun && (j->cause == TAKE_BACK_STOPPED || slow == TAKE_BACK_STOPPED || (t->news[TAKE_BACK_STOPPED] && is_stopped(s, l))))
         want_back(s, l, j, TAKE_BACK_STOPPED);
     return true;
 }

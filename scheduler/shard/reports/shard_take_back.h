@@ -9,8 +9,9 @@ enum { TAKE_BACK_WAIT_MS = 1000 }; /* the deliverer may be silent, or wait for t
 
 enum take_back_cause {
     TAKE_BACK_NONE,
-    TAKE_BACK_STOPPED, /* by a suspension, hold or deletion: a transaction that has begun is completed */
+    TAKE_BACK_STOPPED, /* by a suspension, hold, deletion or throttle: a transaction that has begun is completed */
     TAKE_BACK_LISTED,  /* a recipient is on the suppression list: it is aborted until the final dot */
+    TAKE_BACK_STALLED, /* its path makes no progress, and there is another: likewise */
     TAKE_BACK_NR,
 };
 
