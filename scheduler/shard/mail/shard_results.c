@@ -464,7 +464,7 @@ static void on_result(struct shard *s, const struct peer *from, const struct wir
     if (w.n_pending > 0 && in->signed_as.len <= CMD_SIGNED_MAX)
         c.result.signed_as = in->signed_as;
     sched_shard_note_result(s, &c.result, w.group.flow_id, decision.expire);
-    if (is_untried(&in->rcpts[0]))
+    if (w.n_untried > 0 && is_untried(&in->rcpts[0]))
         sched_shard_note_pause(s, w.group.flow_id, in->rcpts[0].diagnostic, in->again_ms);
     enum sm_end failure = decision.expire ? SM_END_EXPIRED : w.null_sender ? SM_END_DISCARDED : SM_END_BOUNCED;
     struct result_wait wait = {.peer = *from,
