@@ -3,6 +3,7 @@
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/mail/shard_repeat.h"
 #include "tests/support/support.h"
+#include "counts.h"
 #include "operator.h"
 
 struct tally {
@@ -239,4 +240,6 @@ void check_end(struct world *w)
     for (uint32_t s = 0; s < shards_end(w); s++)
         check_replicas(w, s);
     ledger_settle(w);
+    if (w->plan.bystander)
+        counts_check(w);
 }

@@ -2,6 +2,7 @@
  * ended, so its counts are exact. */
 #include "bystander.h"
 #include "common/net/stream_unacked.h"
+#include "counts.h"
 #include "submission.h"
 #include "system.h"
 
@@ -97,8 +98,12 @@ static const char *answer(struct world *w, struct pr_stream *s, struct pr_slice 
     const struct pr_slice verb = pr_slice_head(line, 4);
     if (pr_slice_eq_str(verb, "EHLO"))
         return "250-sink\r\n250-PIPELINING\r\n250-8BITMIME\r\n250 ENHANCEDSTATUSCODES";
-    if (pr_slice_eq_str(verb, "RCPT"))
-        return answer_rcpt(w, s, address_in(line));
+    if (pr_slice_eq_str(verb, "RCPT")) {
+        const char *reply = answer_rcpt(w, s, address_in(line));
+        if (reply[0] != '2')
+            counts_note_reply(address_in(line), reply);
+        return reply;
+    }
     if (pr_slice_eq_str(verb, "DATA")) {
         s->phase = s->n_rcpts > 0 ? CONTENT : COMMANDS;
         return s->n_rcpts > 0 ? "354 go on" : "554 5.5.1 no valid recipients";
@@ -185,6 +190,8 @@ static void step(void *data)
         read_content(w, s);
     } else {
         pr_buf_str(&s->out, s->phase == GREETING ? "220 sink ESMTP\r\n" : "250 2.0.0 taken\r\n");
+        for (size_t i = 0; i < s->n_rcpts; i++)
+            counts_note_reply(pr_slice_str(s->rcpts[i]), "250");
         end_transaction(w, s);
         s->phase = COMMANDS;
     }
