@@ -186,7 +186,7 @@ static void note_decided(struct dlv_job *job, const struct dlv_reply *r, pr_mono
     p->refusal_excused = false;
     p->shut_out = 0;
     p->worked_at = now;
-    p->deferring = false;
+    p->deferring = 0;
     p->retry_passed = r->retried;
     p->news.exempt += dlv_groups_passed(&p->rates, &r->mail, job->dest->rate.count != 0, now);
 }
@@ -206,28 +206,38 @@ static void slow_for_new_host(struct dest_pushback *p, pr_mono now)
     p->paused_until = pr_mono_add(now, SLOWED_MS);
 }
 
+static void report_deferral(struct dest_pushback *p, bool volume, pr_mono now)
+{
+    p->news.throttled += volume;
+    p->news.deferred += !volume;
+    if (p->deferring > 0 && volume) /* until the gate has answered */
+        p->paused_until.ms = PR_MAX(p->paused_until.ms, now.ms + GATE_FEEDBACK_MS);
+}
+
 /* True: the message was only too early, and takes a later turn. */
 static bool note_deferral(struct dlv_job *job, const struct dlv_reply *r, pr_mono now)
 {
     struct dest_pushback *p = &job->dest->pushback;
     bool volume = dlv_dest_means_volume(job->dest, r->cause, now), paced = job->dest->rate.count != 0;
-    bool repeated = job->refusals.counted, in_a_row = p->deferring;
+    bool repeated = job->refusals.counted, in_a_row = p->deferring > 0;
     /* Busy mailboxes defer retries while new mail passes, and greylisting does the opposite. */
     bool comparable = r->retried == p->retry_passed || (volume && (r->before_rcpt || !r->retried));
     bool counts = !repeated && !r->uncounted && r->cause != REFUSAL_MESSAGE && comparable;
-    if (counts)
+    /* A second turn counts too, if other mail shows that the recipient is not the cause. */
+    bool adds = repeated && volume && (paced || p->deferring > 1);
+    if (counts || adds)
         dlv_dest_error(job->dest, r->text);
+    if (adds)
+        report_deferral(p, volume, now);
     if (!counts || !dlv_groups_deferred(&p->rates, &r->mail, volume, now))
         return repeated && job->urgent && paced;
-    job->refusals.counted = p->deferring = true;
+    job->refusals.counted = true;
     p->may_limit = r->cause == REFUSAL_UNKNOWN;
-    p->news.throttled += volume;
-    p->news.deferred += !volume;
+    report_deferral(p, volume, now);
+    p->deferring++;
     bool at_new_host = p->may_limit && in_a_row && !paced && p->decided < NEW_HOST_MESSAGES;
     if (at_new_host)
         slow_for_new_host(p, now);
-    if (in_a_row && volume) /* until the gate has answered */
-        p->paused_until.ms = PR_MAX(p->paused_until.ms, now.ms + GATE_FEEDBACK_MS);
     if (p->may_limit && (paced || at_new_host) && has_worked(p, now))
         return true; /* the next turn tells a limit from greylisting */
     return (volume || job->urgent) && p->worked_at.ms != 0 && (paced || (in_a_row && volume));
@@ -261,7 +271,7 @@ uint64_t dlv_dest_early_retry_ms(const struct dlv_dest *d, uint32_t attempt, uin
 
 bool dlv_dest_is_shut_out(const struct dlv_dest *d)
 {
-    return d->pushback.deferring && d->rate.interval_us / 1000 >= THROTTLE_URGENT_PAUSE_MAX_MS;
+    return d->pushback.deferring > 0 && d->rate.interval_us / 1000 >= THROTTLE_URGENT_PAUSE_MAX_MS;
 }
 
 enum surplus { SURPLUS_NO, SURPLUS_PERHAPS, SURPLUS_YES };
@@ -345,7 +355,7 @@ struct mail_pushback dlv_pushback_report(struct dest_pushback *p)
 
 bool dlv_pushback_holds_urgent(const struct dlv_dest *d)
 {
-    if (!d->pushback.deferring || d->rate.count == 0)
+    if (d->pushback.deferring == 0 || d->rate.count == 0)
         return false;
     for (const struct pr_list *way = d->ways.next; way != &d->ways; way = way->next) {
         const struct pr_list *ready = &pr_list_entry(way, const struct dlv_way, of_dest)->ready, *it = ready->next;

@@ -13,11 +13,11 @@ struct dest_pushback {
     uint32_t longest;                 /* most messages over one connection */
     uint32_t clean;                   /* messages in a row that working connections have not deferred */
     uint32_t shut_out;                /* unexplained refusals since the last success, while only other lanes worked */
+    uint32_t deferring;               /* recipients since the last success whose deferrals count for the source */
     uint8_t decided, slowed;          /* messages, while the host is new; delays since the last of them */
     bool others_work;                 /* in other lanes, as the gate says */
     bool is_quick;                    /* if it is slow now, that is probably our own load */
     bool refusal_excused;             /* because another connection was not ready yet */
-    bool deferring;                   /* the last result was a deferral that counts for the source */
     bool retry_passed;                /* the last message that passed had been deferred before */
     bool may_limit;                   /* the last deferral that counted gave no reason */
     pr_mono limits_until;             /* such mail has passed a moment later, so these deferrals are for volume */

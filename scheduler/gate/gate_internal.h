@@ -302,7 +302,7 @@ bool sched_ignored_tries_again(const struct path *p);
 /* gate_learned.c */
 /* Call it after each step of the path's controller. w: the report, or NULL. */
 void sched_learned_note(struct gate *g, struct path *p, const struct gate_want *w);
-void sched_learned_describe(const struct path *p, struct pr_now now, struct gate_learned ret[GATE_LESSONS]);
+void sched_learned_show(const struct path *p, struct pr_now now, struct gate_learned ret[GATE_LESSONS]);
 /* Forgets the rates, and lets the connection limit be probed. */
 void sched_learned_doubt(struct gate *g, struct path *p);
 void sched_learned_drop(struct gate *g, struct path *p);

@@ -96,7 +96,7 @@ static struct gate_learned lesson_of(const struct learned_limit *m, const char *
                                  now.wall.ms + pr_mono_since(m->until, now.mono), NULL};
 }
 
-void sched_learned_describe(const struct path *p, struct pr_now now, struct gate_learned ret[GATE_LESSONS])
+static void describe(const struct path *p, struct pr_now now, struct gate_learned ret[GATE_LESSONS])
 {
     const struct control *c = &p->control;
     memset(ret, 0, GATE_LESSONS * sizeof *ret);
@@ -118,6 +118,14 @@ void sched_learned_describe(const struct path *p, struct pr_now now, struct gate
         ret[i].evidence = pr_buf_slice(&p->learned->lessons[i].evidence);
         ret[i].evidence_ms = p->learned->lessons[i].evidence_ms;
     }
+}
+
+void sched_learned_show(const struct path *p, struct pr_now now, struct gate_learned ret[GATE_LESSONS])
+{
+    describe(p, now, ret);
+    for (size_t i = GATE_LESSON_RATE; i < GATE_LESSONS; i++)
+        if (ret[i].level != 0)
+            ret[i].level = pr_throttle_learned_per_hour(rate_of(p, i), (int64_t)now.mono.ms);
 }
 
 static void keep_evidence(struct path_lesson *l, struct pr_slice text, uint64_t at_ms)
@@ -196,7 +204,7 @@ void sched_learned_note(struct gate *g, struct path *p, const struct gate_want *
     bool any = false, outdated = p->control.window.limit.at.ms == g->now.mono.ms;
     for (size_t i = 0; w != NULL && i < w->pushback.groups.n; i++)
         step_group(g, p, w, &w->pushback.groups.items[i]);
-    sched_learned_describe(p, g->now, now);
+    describe(p, g->now, now);
     p->per_hour = now[GATE_LESSON_RATE].level;
     for (size_t i = 0; i < GATE_LESSONS; i++)
         any = any || now[i].level != 0 || (now[i].group != NULL && now[i].group[0] != '\0');

@@ -45,7 +45,7 @@ static void describe(const struct path *p, struct pr_now now, struct gate_path_i
     bool sends = p->n_entries > 0 && p->streak == 0 && !p->stopped;
     ret->per_hour = sends ? per_hour(&p->pace, now.mono) : 0;
     ret->all_per_hour = sends ? per_hour(&p->site->pace, now.mono) : 0;
-    sched_learned_describe(p, now, ret->learned);
+    sched_learned_show(p, now, ret->learned);
     ret->refusals = ret->learned[GATE_LESSON_CONNECTIONS].level == 0 ? 0 : sched_window_mark(&p->control.window)->tries;
     ret->bound = bound_of(p, ret);
     ret->rated = ret->rated || ret->bound == GATE_BOUND_LEARNED_RATE;

@@ -4,6 +4,10 @@
  * That holds only while mail waits: otherwise we would measure our own traffic. And an outage looks like a used-up
  * quota. So a rate doubles until the receiver defers again, and only a second measurement confirms it.
  *
+ * Most limits count a minute's mail, and a doubling that fails there stops all mail for half a minute. So two patterns
+ * confirm a rate at once. A quota is renewed a minute after its first message. A moving average takes a minute's mail
+ * in one burst, and is full again as soon as we go on.
+ *
  * A probe costs about ten deferrals at any rate, and a few messages measure little. So once rises of a low rate have
  * failed twice, it is a low limit: its steps count messages, it changes by small amounts, and it outlasts idle time. */
 #include "common/mail/smtp/throttle.h"
@@ -21,6 +25,7 @@ enum {
     LEAST_QUOTA = 6, /* messages in a minute */
     SAMPLE = 16,     /* messages that show a rate */
     MEMORY_S = 16,   /* of the shortest sample */
+    MAILING_PER_HOUR = 9000,
     DOUBTED_CUTS = 6,
     FUTILE_CUTS = 8,
     STEP_MIN_MS = 5 * 1000,
@@ -29,6 +34,17 @@ enum {
     RISES = 12,               /* then the limit is gone */
     PATIENCE_MS = 300 * 1000, /* mail is held back no longer without clear, fresh evidence */
     TOLERANT_MS = HOUR_MS / 4,
+};
+
+/* Of a limit by the minute. */
+enum {
+    RENEWED_MS = MINUTE_MS + 1000, /* Postfix counts whole seconds */
+    ROUND_MIN_MS = MINUTE_MS - 10 * 1000,
+    ROUND_MAX_MS = MINUTE_MS + 10 * 1000,
+    HICCUP_MS = 18 * 1000, /* a failure of 15 s and the wait for a probe */
+    FIRST_PROBE_MS = 3500, /* it has its reply by then */
+    HELD_MESSAGES = 160,   /* they make up for the deferrals of a rise that fails */
+    HELD_MAX_MS = 2 * MINUTE_MS,
 };
 
 /* Of a low limit. */
@@ -130,11 +146,22 @@ static uint32_t least_pause_ms(const struct mail_throttle *t)
     return refused == 0 ? 0 : PR_MIN((uint32_t)EVIDENCE * HOUR_MS / refused, 8000U);
 }
 
-/* It doubles after every second probe. */
+static int64_t round_ms(const struct mail_throttle *t, int64_t now)
+{
+    return (int64_t)t->round.ms + now - t->sampled_at;
+}
+
+/* It doubles after every second probe. If the mail may have used up a quota by the minute, there are fewer probes
+ * until that minute is over, and one just then. */
 static uint32_t pause_ms(const struct mail_throttle *t, int64_t now)
 {
     uint32_t ms = 2 * 1000, least_ms = least_pause_ms(t);
-    while (ms < THROTTLE_PAUSE_MAX_MS && (4 * (int64_t)ms <= now - t->since || ms < least_ms))
+    int64_t overdue_ms = round_ms(t, now) - RENEWED_MS;
+    bool awaits = t->round.taken >= 2 * SAMPLE && (t->for_volume || t->renewed) && overdue_ms < 2 * (int64_t)ms;
+    if (awaits && overdue_ms >= 0)
+        return ms;
+    while (ms < (awaits ? 8 * 1000 : THROTTLE_PAUSE_MAX_MS) &&
+           ((awaits ? 2 : 4) * (int64_t)ms <= now - t->since || ms < least_ms))
         ms *= 2;
     return t->urgent ? PR_MIN(ms, urgent_pause_max_ms(now - t->since)) : ms;
 }
@@ -187,6 +214,9 @@ static void sample(struct mail_throttle *t, uint32_t ok, int64_t now)
         memory *= 4;
     }
     t->busy = now < t->busy_until ? extended(t->busy, ok, ms, kept) : (struct throttle_sample){0};
+    t->round = extended(t->round, ok, ms, stale ? 0 : 1);
+    t->renewed = t->renewed && !stale;
+    t->excess_ms = (uint16_t)PR_MIN(t->excess_ms + ms, (float)UINT16_MAX);
     t->relapsed = t->relapsed && now < t->busy_until;
     t->credible = t->state == THROTTLE_PACED || (t->credible && !stale);
     t->sampled_at = now;
@@ -211,6 +241,21 @@ static float rate_of(struct throttle_sample s, float unused_ms)
     return s.taken * HOUR_MS / PR_MAX(s.ms - unused_ms, 1000.0F);
 }
 
+/* None of a mailing waits if the application submits it no faster than it leaves. */
+static bool was_mailing(const struct mail_throttle *t)
+{
+    const struct throttle_sample s = t->samples[1];
+    return was_busy(t) || (s.taken >= 2 * SAMPLE && rate_of(s, 0) >= MAILING_PER_HOUR);
+}
+
+/* It may have begun only seconds ago. */
+static bool was_burst(const struct mail_throttle *t)
+{
+    return was_mailing(t) || (paced(t, t->since) == 0 && t->samples[0].taken >= 3 * SAMPLE);
+}
+
+static uint32_t times_sixty(float per_minute) { return (uint32_t)PR_MIN(60 * per_minute, (float)INT32_MAX); }
+
 /* The receiver's period is unknown. A shorter sample misses some of its mail, and a longer one has idle times. */
 static uint32_t measured(const struct mail_throttle *t, float unused_ms)
 {
@@ -220,11 +265,21 @@ static uint32_t measured(const struct mail_throttle *t, float unused_ms)
     return (uint32_t)PR_MIN(best, (float)INT32_MAX);
 }
 
+uint32_t pr_throttle_learned_per_hour(const struct mail_throttle *t, int64_t now)
+{
+    uint32_t probes = pr_throttle_per_hour(t, now);
+    if (t->state != THROTTLE_PAUSED || probes == 0)
+        return probes;
+    float in_a_minute = t->round.ms <= ROUND_MAX_MS ? t->round.taken : t->samples[1].taken;
+    uint32_t rate = paced(t, t->since) != 0 ? t->level : times_sixty(in_a_minute);
+    return PR_MAX(probes, now - t->since <= MINUTE_MS ? rate : PR_MIN(rate, measured(t, 0)));
+}
+
 /* A passing failure in occasional mail can give similar measurements twice. A limit that is hardly above what the
  * receiver has just been taking is the less likely cause. */
 static void begin_doubt(struct mail_throttle *t)
 {
-    t->doubted_cuts = was_busy(t) || longest(t).taken < 1 ? 0 : DOUBTED_CUTS;
+    t->doubted_cuts = was_burst(t) || longest(t).taken < 1 ? 0 : DOUBTED_CUTS;
     t->doubted_per_minute = (uint16_t)PR_MIN(3 * rate_of(longest(t), 0) / 60, (float)UINT16_MAX);
 }
 
@@ -247,14 +302,59 @@ static bool is_confirmed(const struct mail_throttle *t, uint32_t rate, uint32_t 
     bool near = rate > t->level - t->level / 4 && rate < t->level + t->level / 3;
     bool ends_rise = before != 0 && rate > PR_MAX(t->level, before / 3) && 4 * (float)paused_ms < t->busy.ms;
     bool tried = (uint64_t)t->trial_ms * t->level / HOUR_MS >= SAMPLE / 2; /* fewer messages may pass by chance */
-    return was_busy(t) && (telling ? near || ends_rise : tried && doubling_has_failed(t, rate));
+    return was_mailing(t) && (telling ? near || ends_rise : tried && doubling_has_failed(t, rate));
 }
 
-/* The receiver has said "too much", and takes mail again a minute after the mailing began. Few outages end so. */
+/* The receiver takes mail again a minute after the first message, or after the last pause. Few outages end so. Only
+ * probes show when a pause ends, so the second of these minutes is less exact. */
 static bool fits_quota_by_minute(const struct mail_throttle *t, uint32_t paused_ms)
 {
-    return t->for_volume && t->busy.taken >= 2 * SAMPLE && paused_ms >= STEP_MAX_MS / 2 &&
-           t->busy.ms > MINUTE_MS - STEP_MIN_MS && t->busy.ms < MINUTE_MS + 2 * STEP_MIN_MS;
+    if (t->round.taken < 2 * SAMPLE || t->round.ms > (float)PR_MIN(RENEWED_MS + paused_ms, (uint32_t)ROUND_MAX_MS))
+        return false;
+    if (paused_ms > HICCUP_MS)
+        return (t->for_volume || t->renewed) && t->round.ms > ROUND_MIN_MS;
+    if (!t->for_volume || t->state != THROTTLE_PAUSED || t->round.ms < MINUTE_MS - t->renewed * THROTTLE_REPORT_MS)
+        return false;
+    bool steady = was_mailing(t) && measured(t, 0) / 3 * 2 < times_sixty(t->round.taken);
+    return steady || (!t->renewed && paused_ms >= STEP_MIN_MS && t->round.taken >= 3 * SAMPLE);
+}
+
+/* A moving average that was full has room again after such a pause. */
+static bool is_brief(const struct mail_throttle *t, uint32_t paused_ms)
+{
+    return paused_ms < (t->for_volume ? HICCUP_MS : STEP_MIN_MS);
+}
+
+/* The receiver defers again right after a cut. The few messages in between measure little, but they fit a moving
+ * average that allows as many in a minute as it has just taken. */
+static bool fits_mean_by_minute(const struct mail_throttle *t, uint32_t before)
+{
+    struct throttle_sample s = longest(t);
+    float expected = t->first_minute * s.ms / MINUTE_MS;
+    return t->first_minute >= 2 * SAMPLE && t->confirmed_ms == 0 && t->doublings == 0 &&
+           before / 90 > t->first_minute && s.taken < 2 * SAMPLE && s.taken <= 1.5F * expected + EVIDENCE;
+}
+
+/* 0: nothing shows a limit by the minute. */
+static uint32_t limit_by_minute(const struct mail_throttle *t, uint32_t before, uint32_t paused_ms)
+{
+    if (fits_quota_by_minute(t, paused_ms))
+        return times_sixty(t->round.taken - 1); /* the last one was the probe */
+    if (paused_ms > (t->drains_slowly ? HICCUP_MS : FIRST_PROBE_MS) || !fits_mean_by_minute(t, before))
+        return 0;
+    /* The average is full, and only a lower rate makes room in it. */
+    float shown = (longest(t).taken - EVIDENCE) * MINUTE_MS / (longest(t).ms + THROTTLE_REPORT_MS);
+    return times_sixty(PR_MAX(0.9F * t->first_minute, shown));
+}
+
+/* The first cut measures a burst. If a moving average has ended it, going on at that speed would cost many deferrals.
+ * Returns the highest rate to try. */
+static uint32_t note_burst(struct mail_throttle *t, uint32_t paused_ms)
+{
+    t->first_minute = was_burst(t) ? (uint16_t)PR_MIN(t->samples[1].taken, (float)UINT16_MAX) : 0;
+    t->drains_slowly = paused_ms > FIRST_PROBE_MS;
+    bool may_be_full = t->state == THROTTLE_PAUSED && t->first_minute >= 2 * SAMPLE && is_brief(t, paused_ms);
+    return may_be_full && t->first_minute < UINT16_MAX ? 3 * times_sixty(t->first_minute) : UINT32_MAX;
 }
 
 /* A doubling that fails costs another pause, so it waits for that long, and twice as long after each further cut.
@@ -267,7 +367,7 @@ static uint32_t next_trial_ms(const struct mail_throttle *t, uint32_t rate, bool
     /* The next trial must be long enough to confirm the level. Deferrals without a reason may be a passing failure. */
     if (t->for_volume && doubling_has_failed(t, rate))
         ms = PR_MAX(ms, (uint32_t)SAMPLE * HOUR_MS / rate);
-    return PR_MIN(PR_MAX(was_busy(t) ? ms : THROTTLE_REPORT_MS / 4, paused_ms), (uint32_t)MINUTE_MS);
+    return PR_MIN(PR_MAX(was_mailing(t) ? ms : THROTTLE_REPORT_MS / 4, paused_ms), (uint32_t)MINUTE_MS);
 }
 
 /* Rises also fail while a host defers at random. So they count only after some minutes, or after an hour if the host
@@ -309,20 +409,42 @@ static uint32_t confirmed_at(const struct mail_throttle *t, uint32_t level)
     return level > t->level + t->level / 8 || level < t->level - t->level / 4 ? 0 : t->confirmed_ms;
 }
 
+/* Chance lets a cut seem to help now and then, so that takes back only one of them. */
+static void count_futile_cuts(struct mail_throttle *t, uint32_t rate, uint32_t before, uint32_t paused_ms)
+{
+    bool sinks = rate < t->level - t->level / MARGIN; /* a low limit has small samples, but its level does not sink */
+    if (before == 0 || paused_ms > THROTTLE_PAUSE_MAX_MS / 2 + 2 * least_pause_ms(t))
+        t->futile_cuts = 0;
+    else if ((longest(t).taken >= 2 * SAMPLE && !sinks) || doubling_has_failed(t, rate))
+        t->futile_cuts -= t->futile_cuts > 0;
+    else if (sinks)
+        t->futile_cuts++;
+}
+
 static void slow_down(struct mail_throttle *t, uint32_t rate, int64_t now)
 {
     bool paused = t->state == THROTTLE_PAUSED, enough = longest(t).taken >= SAMPLE;
     uint32_t before = paced(t, paused ? t->since : now), paused_ms = paused_for_ms(t, now);
-    uint32_t cycle_ms = (uint32_t)PR_MIN(t->busy.ms, (float)HOUR_MS), step_max_ms = STEP_MAX_MS;
+    float cycle = was_mailing(t) && !was_busy(t) ? t->samples[1].ms : t->busy.ms;
+    uint32_t cycle_ms = (uint32_t)PR_MIN(cycle, (float)HOUR_MS), step_max_ms = STEP_MAX_MS;
     if (before != 0) /* some hosts count refused mail too, so a small sample may be far too low */
         rate = PR_MIN(enough ? rate : PR_MAX(rate, before / 3), before);
+    uint32_t by_minute = limit_by_minute(t, before, paused_ms);
+    if (by_minute != 0) {
+        rate = by_minute;
+        t->doubted_cuts = 0;
+        t->step_ms = STEP_MAX_MS;
+    }
     rate -= rate / MARGIN;
     bool doubted = t->doubted_cuts > 0 && rate / 60 < t->doubted_per_minute;
-    bool confirms = !doubted && is_confirmed(t, rate, before, paused_ms);
+    bool by_chance = doubted || t->futile_cuts >= FUTILE_CUTS / 2;
+    bool confirms = by_minute != 0 || (!by_chance && is_confirmed(t, rate, before, paused_ms));
+    uint32_t most = before == 0 ? note_burst(t, paused_ms) : UINT32_MAX;
+    rate = confirms ? rate : PR_MIN(rate, most);
     if (t->doubted_cuts > 0)
         t->doubted_cuts--;
     bool was_low = is_low_limit(t);
-    count_failed_rises(t, rate, before, was_busy(t) && !doubted && paused_ms <= LOW_PAUSE_MS);
+    count_failed_rises(t, rate, before, was_busy(t) && !by_chance && paused_ms <= LOW_PAUSE_MS);
     bool low = is_low_limit(t);
     if (low) {
         rate = was_low ? next_low_level(t, before) : PR_MAX(rate, t->level);
@@ -331,22 +453,21 @@ static void slow_down(struct mail_throttle *t, uint32_t rate, int64_t now)
     confirms = confirms || low;
     if (confirms) /* one long pause may be an outage, but two are a quota */
         step_max_ms = PR_MAX(PR_MAX(step_max_ms, t->step_ms), PR_MAX(paused_ms / 2, EVIDENCE * HOUR_MS / rate));
-    bool helped =
-        (longest(t).taken >= 2 * SAMPLE && rate >= t->level - t->level / MARGIN) || doubling_has_failed(t, rate);
-    if (before == 0 || helped || paused_ms > THROTTLE_PAUSE_MAX_MS / 2)
-        t->futile_cuts = 0;
-    else if (rate < t->level - t->level / MARGIN) /* a low limit has small samples, but its level does not sink */
-        t->futile_cuts++;
-    t->confirmed_ms = confirms ? PR_MIN(t->confirmed_ms + cycle_ms, (uint32_t)HOUR_MS) : 0;
-    if (!confirms && before == 0 && fits_quota_by_minute(t, paused_ms))
-        t->confirmed_ms = STEP_MIN_MS;
-    t->step_ms = PR_MIN(PR_MAX(cycle_ms / 2, before != 0 ? t->step_ms : (uint32_t)STEP_MIN_MS), step_max_ms);
+    count_futile_cuts(t, rate, before, paused_ms);
+    t->confirmed_ms = confirms ? PR_MIN(t->confirmed_ms + cycle_ms + 1, (uint32_t)HOUR_MS) : 0;
+    t->step_ms =
+        PR_MIN(PR_MAX(cycle_ms / 2, before != 0 || confirms ? t->step_ms : (uint32_t)STEP_MIN_MS), step_max_ms);
     t->step_ms = low ? low_step_ms(rate) : t->step_ms;
     t->trial_ms = PR_MAX(next_trial_ms(t, rate, before != 0, paused_ms), confirms ? t->step_ms : 0);
-    if (doubted)
-        t->trial_ms = PR_MIN(t->trial_ms, (uint32_t)STEP_MIN_MS);
-    t->rises_at = now + STEP_MIN_MS + t->step_ms + t->confirmed_ms / 2;
+    if (doubted || by_minute != 0)
+        t->trial_ms = PR_MIN(t->trial_ms, doubted ? STEP_MIN_MS : STEP_MAX_MS / 2U);
+    uint32_t held_ms = confirms && (by_minute != 0 || t->futile_cuts < 2)
+                           ? PR_MIN((uint32_t)HELD_MESSAGES * HOUR_MS / rate, (uint32_t)HELD_MAX_MS)
+                           : 0;
+    t->rises_at = now + PR_MAX(STEP_MIN_MS + t->step_ms + t->confirmed_ms / 2, held_ms);
     t->level = t->futile_cuts < FUTILE_CUTS ? PR_MAX(rate, (uint32_t)(HOUR_MS / THROTTLE_PAUSE_MAX_MS)) : 0;
+    if (before != 0 && (confirms || enough))
+        t->first_minute = 0;
     if (enough || paused_ms >= STEP_MIN_MS)
         forget_samples(t);
     if (t->level == 0)
@@ -387,12 +508,15 @@ static void end_pause(struct mail_throttle *t, int64_t now)
     if (paused_ms > LOW_PAUSE_MS)
         t->failed_rises = 0;
     bool low = was_paced && is_low_limit(t);
+    bool by_minute = fits_quota_by_minute(t, paused_ms) || (was_burst(t) && is_brief(t, paused_ms));
     if (was_paced && !low && (paused_ms >= STEP_MIN_MS || t->busy.ms >= STEP_MAX_MS) && contradicts_level(t, rate))
         resume(t, now);
-    else if ((was_paced || longest(t).taken >= EVIDENCE) && (was_busy(t) || t->relapsed || low))
+    else if ((was_paced || longest(t).taken >= EVIDENCE) && (was_busy(t) || t->relapsed || low || by_minute))
         slow_down(t, rate, now);
     else
         reopen(t, now);
+    t->round = (struct throttle_sample){0};
+    t->renewed = true;
 }
 
 /* It counts messages, because a rate that is not used proves nothing. Each success makes a limit less likely, so the
@@ -425,10 +549,11 @@ static void count(struct mail_throttle *t, uint32_t ok, const struct mail_pushba
     /* Much mail has more accidents, so a quarter of a second of it is added. */
     uint32_t enough = (EVIDENCE + (uint32_t)(t->samples[0].taken / MEMORY_S / 4)) * TOLERATED;
     if (t->excess < enough)
-        t->calm_at = now;
+        t->excess_ms = 0;
     t->excess += n * (tolerant ? 1 : TOLERATED);
     t->excess -= PR_MIN(t->excess, ok);
-    t->in_a_row = ok > 0 ? 0 : (uint16_t)(t->in_a_row + n);
+    /* A deferral is quicker than a delivery, so a few successes among many deferrals began before them. */
+    t->in_a_row = n / EVIDENCE < ok ? 0 : (uint16_t)(t->in_a_row + n);
     if (t->excess < enough) {
         speed_up(t, ok, p, now);
         return;
@@ -440,7 +565,7 @@ static void count(struct mail_throttle *t, uint32_t ok, const struct mail_pushba
     t->misled = t->hastened && t->in_a_row >= EVIDENCE - 1;
     if (t->in_a_row >= EVIDENCE - 1)
         move(t, THROTTLE_PAUSED, "all recipients are deferred", now);
-    else if (ok > 0 && now - t->calm_at >= 2 * (int64_t)p->message_ms)
+    else if (ok > 0 && t->excess_ms / 2U >= PR_MIN(p->message_ms, UINT16_MAX / 2U))
         slow_down(t, measured(t, 0), now);
 }
 
@@ -487,8 +612,9 @@ void pr_throttle_step(struct mail_throttle *t, uint32_t ok, const struct mail_pu
         *t = (struct mail_throttle){.state = t->state};
         move(t, THROTTLE_TOLERANT, "the host may be greylisting", now);
     }
-    bool fresh = now - t->since >= 2 * (int64_t)p->message_ms; /* this mail began after the last change */
-    if (fresh && t->state != THROTTLE_PAUSED)
+    bool fresh = now - t->since >= 2 * (int64_t)p->message_ms;           /* this mail began after the last change */
+    bool resumed = t->renewed && t->round.ms <= (float)(now - t->since); /* then no earlier mail is under way */
+    if ((fresh || resumed) && t->state != THROTTLE_PAUSED)
         count(t, ok, p, now);
     else if (fresh && (ok > 0 || probes_are_answered(t, p)))
         end_pause(t, now);
@@ -543,6 +669,7 @@ void pr_throttle_load(struct mail_throttle *t, int64_t to_wall, const struct mai
     t->trial_ms = first_trial_ms(t);
     if (row->paused_ms != 0) {
         t->busy = t->samples[THROTTLE_SAMPLES - 1] = (struct throttle_sample){(float)row->taken, (float)row->taken_ms};
+        t->round = t->busy;
         t->sampled_at = t->deferred_at = written;
         move(t, THROTTLE_PAUSED, "stored", (int64_t)row->paused_ms - to_wall);
         t->busy_until = written + 2 * (int64_t)pause_ms(t, written) + STEP_MAX_MS; /* an election takes time too */

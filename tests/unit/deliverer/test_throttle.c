@@ -298,17 +298,66 @@ static void test_a_back_off_does_not_hold_a_mailing_to_a_trickle(void **state)
     assert_int_equal(offer(&r, 10, 0), 100);
 }
 
-/* In the median: with a fifth deferred, about one history in ten stays at a very low rate. */
 static void test_deferrals_at_random_cost_little(void **state)
 {
-    enum { SEEDS = 9 };
-    static const unsigned rows[][2] = {{2, 98}, {4, 85}, {8, 70}, {20, 70}, {40, 60}};
+    enum { SEEDS = 9, MORE_SEEDS = 30 };
+    static const struct {
+        unsigned deferred, most_get, all_get; /* percent */
+    } rows[] = {{2, 98, 98}, {4, 85, 65}, {8, 70, 70}, {20, 70, 70}, {40, 60, 45}};
     (void)state;
     for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
         unsigned good = 0;
-        for (uint64_t seed = 0; seed < SEEDS; seed++)
-            good += offer(&(struct run){.seed = seed}, 3600, rows[i][0]) * 100 / FULL_PER_HOUR >= rows[i][1];
+        for (uint64_t seed = 0; seed < MORE_SEEDS; seed++) {
+            unsigned got = offer(&(struct run){.seed = seed}, 3600, rows[i].deferred) * 100 / FULL_PER_HOUR;
+            assert_in_range(got, rows[i].all_get, 100);
+            good += seed < SEEDS && got >= rows[i].most_get;
+        }
         assert_in_range(good, SEEDS / 2 + 1, SEEDS);
+    }
+}
+
+/* An application submits mail as fast as it leaves, until the quota is used up. */
+static void use_up_quota(struct run *r, unsigned per_minute, unsigned submitted_per_minute)
+{
+    for (unsigned n = 0; r->t.state != THROTTLE_PAUSED; n++) {
+        r->now += 60000 / submitted_per_minute;
+        const struct mail_pushback p = {.throttled = n >= per_minute};
+        pr_throttle_step(&r->t, n < per_minute, &p, false, r->now);
+    }
+}
+
+static void test_a_quota_is_probed_when_its_minute_ends_and_shown_meanwhile(void **state)
+{
+    static const unsigned rows[][2] = {{60, 800}, {240, 800}, {240, 290}, {600, 800}};
+    (void)state;
+    for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
+        struct run r = {0};
+        uint32_t per_hour = rows[i][0] * 60, probes = 0;
+        use_up_quota(&r, rows[i][0], rows[i][1]);
+        while (r.t.state == THROTTLE_PAUSED) {
+            assert_in_range(pr_throttle_learned_per_hour(&r.t, r.now), per_hour * 9 / 10, per_hour);
+            for (int64_t last = r.now; r.now < last + gap_ms(&r);)
+                r.now += 100;
+            bool renewed = r.now > 61000;
+            probes++;
+            pr_throttle_step(&r.t, renewed, &(struct mail_pushback){.throttled = !renewed}, true, r.now);
+        }
+        assert_in_range(r.now, 61000, 63500);
+        assert_in_range(probes, 1, 9);
+        (void)offer(&r, 60, 0);
+        assert_in_range(rate(&r), per_hour * 9 / 10, per_hour);
+    }
+}
+
+static void test_a_moving_average_is_found_with_few_deferrals(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 20; i++) {
+        struct run r = {0};
+        unsigned per_minute = 60 + i / 2 * 50;
+        const struct counted n = offer_to_average(&r, per_minute * 60, i % 2, 4);
+        assert_in_range(n.taken, 4 * per_minute * 9 / 10, 5 * per_minute);
+        assert_in_range(n.deferred, 1, n.taken / 20);
     }
 }
 
@@ -336,8 +385,9 @@ static void test_transactional_mail_hurries_only_its_pause(void **state)
 {
     struct run r = {0};
     (void)state;
-    (void)offer(&r, 5, 0);
+    (void)offer(&r, 3, 0);
     (void)offer(&r, 40, 100);
+    assert_true(HOUR_MS / rate(&r) > 8000);
     pr_throttle_hurry(&r.t);
     assert_int_equal(HOUR_MS / rate(&r), 8000);
     (void)offer(&r, 200, 100);
@@ -434,6 +484,8 @@ int main(void)
         cmocka_unit_test(test_a_confirmed_rate_holds_and_outlasts_an_outage),
         cmocka_unit_test(test_a_back_off_does_not_hold_a_mailing_to_a_trickle),
         cmocka_unit_test(test_deferrals_at_random_cost_little),
+        cmocka_unit_test(test_a_quota_is_probed_when_its_minute_ends_and_shown_meanwhile),
+        cmocka_unit_test(test_a_moving_average_is_found_with_few_deferrals),
         cmocka_unit_test(test_a_used_up_quota_is_only_probed),
         cmocka_unit_test(test_a_pause_is_slower_than_the_rate_that_was_refused),
         cmocka_unit_test(test_transactional_mail_hurries_only_its_pause),
