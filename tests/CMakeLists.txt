@@ -213,7 +213,7 @@ foreach(source ${sims})
     set_tests_properties(${name} PROPERTIES LABELS sim COST 50 TIMEOUT 300 ENVIRONMENT "${ubsan_env}")
 endforeach()
 target_link_libraries(sim_receivers PRIVATE pr_deliverer_core pr_replies)
-add_test(NAME sim_receivers_small COMMAND sim_receivers --small 1 --first 540 --from 101 --seeds 8 --sources 1)
+add_test(NAME sim_receivers_small COMMAND sim_receivers --small 1 --seeds 60)
 add_test(NAME sim_receivers_connection_rate COMMAND sim_receivers --small 2 --first 540 --seeds 8 --sources 3 --least 3)
 add_test(NAME sim_receivers_recovery COMMAND sim_receivers --recovery 1 --seeds 40)
 # The host has a limit for all sources, and never greets the last source's connections.

@@ -62,7 +62,8 @@ def meets_untuned_bounds(kind, output):
         return False
     median, worst, refusals = map(float, summary.groups())
     alone = kind.seeds == "1"
-    return (median >= 85 or alone) and worst >= 50 and refusals <= (100 if alone or "--small" in kind.words else 20)
+    least = 30 if "--small 1" in " ".join(kind.words) else 50
+    return (median >= 85 or alone) and worst >= least and refusals <= (100 if alone or "--small" in kind.words else 20)
 
 
 def run(kind, logs):

@@ -7,7 +7,7 @@
  *   sim_receivers --recovery 1 [--from SEED] [--seeds N] [--every STEP] [--trace 1]
  *
  * --recovery has the worlds of receivers/recovery.h instead.
- * --small 1 has only quick servers that take 100 messages a minute, and 2 those with a connection rate.
+ * --small 1 has those of receivers/small.h, and 2 only servers with a connection rate.
  * --steady, with --sources 1, submits N messages a second. Without it, the queue is always full.
  * --every 8 stays with one kind of receiver.
  * --first ends each world so soon, to show how quickly it is learned. With --outage the receiver takes no new
@@ -17,6 +17,7 @@
 #include "common/base/alloc.h"
 #include "tests/sim/receivers/recovery.h"
 #include "tests/sim/receivers/sender.h"
+#include "tests/sim/receivers/small.h"
 #include "tests/sim/seeds.h"
 
 enum { DAYS = 3, DAY_MS = 24 * HOUR_MS, KILL_EVERY_S = 1200, LARGE_EVERY = 25 };
@@ -56,10 +57,8 @@ static struct outcome run_world(const struct options *o, uint64_t seed)
     uint64_t sources = draw_sources(seed, &rng);
     uint64_t least = o->small == 0 && seed % HOST_KIND_NR == HOST_QUOTA ? 0 : o->least; /* or it would take an hour */
     uint32_t deliverers = seed % LARGE_EVERY == 0 ? DELIVERERS_MAX : fleets[pr_rng_below(&rng, PR_ARRAY_LEN(fleets))];
-    (o->small > 1 ? host_init_connection_rate
-     : o->small > 0
-         ? host_init_small
-         : host_init)(h, seed, (uint32_t)PR_MIN(PR_MAX(sources, least), PR_MIN(o->sources, (uint64_t)SOURCES_MAX)));
+    (o->small > 0 ? host_init_connection_rate : host_init)(
+        h, seed, (uint32_t)PR_MIN(PR_MAX(sources, least), PR_MIN(o->sources, (uint64_t)SOURCES_MAX)));
     struct sender *s = sender_new(h, deliverers, o->trace > 0, DAY_MS);
     uint64_t seconds = (h->kind == HOST_QUOTA ? 6 * HOUR_MS
                         : h->sources >= 100   ? HOUR_MS / 3
@@ -156,6 +155,8 @@ int main(int argc, char **argv)
     }
     if (o.recovery > 0)
         return run_recoveries(&o);
+    if (o.small == 1)
+        return !small_run(o.from, o.seeds, o.every, o.first > 0 ? o.first : 240, o.trace > 0);
     double *shares = pr_calloc(o.seeds, sizeof *shares), refusals = 0, most = 0;
     unsigned above = 0, starved = 0;
     for (uint64_t i = 0; i < o.seeds; i++) {

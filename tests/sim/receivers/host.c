@@ -30,7 +30,7 @@ void host_init(struct host *h, uint64_t seed, uint32_t sources)
         h->network = sources * h->per_source * percent / 100 + 1;
     if (h->kind == HOST_RATE || h->kind == HOST_QUOTA)
         h->per_hour = (uint32_t)(host_capacity(h) * (double)HOUR_MS * percent / 100 / sources);
-    h->counting = (enum host_counting)(seed / HOST_KIND_NR % COUNTING_NR);
+    h->counting = (enum host_counting)(seed / HOST_KIND_NR % BY_LAST_MINUTE);
     h->wording = between(h, 0, 1000);
     h->background_permille = between(h, 0, 2) * 10;
     h->busy_permille = between(h, 0, 1) * 20;
@@ -40,14 +40,15 @@ void host_init(struct host *h, uint64_t seed, uint32_t sources)
         h->per_hour = (uint32_t)(host_capacity(h) * (double)HOUR_MS / 10 / sources);
 }
 
-void host_init_small(struct host *h, uint64_t seed, uint32_t sources)
+void host_init_small(struct host *h, uint64_t seed)
 {
-    host_init(h, seed * HOST_KIND_NR + HOST_RATE, sources);
+    host_init(h, seed * HOST_KIND_NR + HOST_RATE, 1);
+    h->counting = (enum host_counting)(seed % COUNTING_NR);
     h->per_source = 50;
     h->per_connection = OUR_PER_CONNECTION;
     h->rtt_ms = 100;
     h->message_ms = between(h, 150, 400);
-    h->per_hour = 100 * 60;
+    h->per_hour = between(h, 60, between(h, 120, SMALL_PER_MINUTE_MAX)) * 60;
 }
 
 void host_init_connection_rate(struct host *h, uint64_t seed, uint32_t sources)
@@ -136,8 +137,19 @@ void host_close(struct host *h, uint32_t source)
     h->open--;
 }
 
+static bool fits_last_minute(struct host *h, uint64_t now_ms)
+{
+    uint64_t *oldest_ms = &h->taken_ms[h->delivered % (h->per_hour / 60)];
+    if (now_ms - *oldest_ms < MINUTE_MS)
+        return false;
+    *oldest_ms = now_ms;
+    return true;
+}
+
 static bool take_token(struct host *h, uint32_t source, uint64_t now_ms)
 {
+    if (h->counting == BY_LAST_MINUTE)
+        return fits_last_minute(h, now_ms);
     double *tokens = &h->of[source].tokens;
     uint64_t before_ms = h->of[source].counted_ms;
     double per_minute = h->per_hour / 60.0, minutes = (double)(now_ms - before_ms) / MINUTE_MS;

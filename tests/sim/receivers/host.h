@@ -5,7 +5,7 @@
 #include "common/base/rng.h"
 #include "deliverer/core/pushback.h"
 
-enum { BUSY_MAILBOXES = 3 };
+enum { BUSY_MAILBOXES = 3, SMALL_PER_MINUTE_MAX = 600 };
 enum { SOURCES_MAX = 1000, MINUTE_MS = 60 * 1000, HOUR_MS = 60 * MINUTE_MS, OUR_PER_CONNECTION = 100 };
 
 enum host_kind {
@@ -24,8 +24,9 @@ extern const char *const host_kind_names[HOST_KIND_NR];
 /* How it refuses a connection. */
 enum host_manner { AT_GREETING, BY_SILENCE, CLOSES_AT_MAIL, DEFERS_IN_WORDS, DEFERS_PLAINLY, MANNER_NR };
 
-/* How HOST_RATE counts: a token bucket, by the minute as Postfix does, or Exim's two moving averages. */
-enum host_counting { BY_BUCKET, BY_MINUTE, BY_LEAKY_MEAN, BY_STRICT_MEAN, COUNTING_NR };
+/* How HOST_RATE counts: a token bucket, by the minute as Postfix does, or Exim's two moving averages. Only a small
+ * server counts the last 60 seconds. */
+enum host_counting { BY_BUCKET, BY_MINUTE, BY_LEAKY_MEAN, BY_STRICT_MEAN, BY_LAST_MINUTE, COUNTING_NR };
 
 struct host_mail {
     uint64_t recipient;
@@ -55,6 +56,7 @@ struct host {
     uint32_t rtt_ms, message_ms, punish_ms;
     uint32_t open, load_percent; /* other senders make its replies so much slower */
     uint64_t delivered, refusals;
+    uint64_t taken_ms[SMALL_PER_MINUTE_MAX]; /* a ring, for BY_LAST_MINUTE */
     struct {
         uint32_t open;
         double tokens;
@@ -63,8 +65,8 @@ struct host {
 };
 
 void host_init(struct host *h, uint64_t seed, uint32_t sources);
-/* A quick server that takes 100 messages a minute from each source. */
-void host_init_small(struct host *h, uint64_t seed, uint32_t sources);
+/* A quick server that takes 60 to 600 messages a minute from one source. */
+void host_init_small(struct host *h, uint64_t seed);
 /* A Postfix that allows each source four connections, but only three new ones a minute. Its capacity counts as three
  * connections, which a sender gets that never probes. */
 void host_init_connection_rate(struct host *h, uint64_t seed, uint32_t sources);

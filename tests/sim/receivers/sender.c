@@ -17,6 +17,7 @@ enum {
     BACKLOG = 100000,
     LEASE_MS = 30000,
     GREETING_TIMEOUT_MS = 5 * MINUTE_MS,
+    RETRY_MS = 5 * MINUTE_MS,
     LANES_OF_MANY_SOURCES = 3
 };
 #define SITE PR_SLICE_LIT("mx.example")
@@ -30,12 +31,17 @@ struct lane {
     uint64_t boot_id;
     uint64_t sent[SOURCES_MAX];
     uint64_t allowed; /* by the last credit */
-    uint32_t backlog; /* as it was last told */
+    uint32_t backlog; /* as it was last told, */
+    bool urgent;      /* and whether a code was among it */
 };
 
 struct job {
     struct dlv_job core;
     struct host_mail mail;
+    struct pr_list link; /* while it is back in the queue */
+    uint64_t submitted_ms, due_ms;
+    uint32_t deferrals;
+    bool delivered;
 };
 
 struct conn {
@@ -54,8 +60,10 @@ struct sender {
     struct gate *gate;
     struct pr_replies *rules;
     struct pr_map causes; /* by the address of the text: classifying takes longer than all the rest */
-    bool traces;
-    uint64_t queued;
+    bool traces, retries;
+    uint64_t queued;              /* with those that are `due` */
+    struct pr_list deferred, due; /* codes come first in the latter */
+    struct sender_codes codes;
     struct pr_now now;
     uint64_t epoch, ids, gate_due_ms;
     struct pr_timerq of_lanes, of_conns;
@@ -73,6 +81,8 @@ static uint32_t source_of(struct pr_slice pool)
     pr_assert(pr_parse_u64(pool, SOURCES_MAX - 1, &n) == 0);
     return (uint32_t)n;
 }
+
+static double seconds_of(const struct sender *s) { return (double)(s->now.mono.ms % (UINT64_C(24) * HOUR_MS)) / 1000; }
 
 static void wake(struct sender *s, struct lane *l) { pr_timerq_set(&s->of_lanes, &l->timer, s->now.mono.ms); }
 
@@ -129,8 +139,7 @@ static void on_changed(void *data, struct pr_slice destination, struct pr_slice 
     const struct sender *s = data;
     (void)destination;
     if (s->traces && source_of(pool) == 0)
-        printf("  %.1f %s from %u to %u: %s\n", (double)(s->now.mono.ms % (UINT64_C(24) * HOUR_MS)) / 1000,
-               group != NULL ? group : limit, from, to, reason);
+        printf("  %.1f %s from %u to %u: %s\n", seconds_of(s), group != NULL ? group : limit, from, to, reason);
 }
 
 static void ask_gate(struct sender *s, struct lane *l)
@@ -149,6 +158,7 @@ static void ask_gate(struct sender *s, struct lane *l)
                                          .site_failures = w->site_failures,
                                          .last_error = w->last_error,
                                          .accepted = w->accepted,
+                                         .urgent = w->urgent,
                                          .pushback = w->pushback};
     }
     sched_gate_request(s->gate, s->now, (uint64_t)(l - s->lanes) + 1, l->boot_id, epoch, t_seq, full, s->wants, n);
@@ -267,7 +277,24 @@ static struct dlv_reply classify(struct sender *s, const struct conn *c)
     return (struct dlv_reply){r.code == 250   ? DLV_SIGN_DELIVERED
                               : r.code == 421 ? DLV_SIGN_CLOSED
                                               : DLV_SIGN_DEFERRED,
-                              cause, r.reply, subject_of(s, c), .before_rcpt = r.stage < MAIL_STAGE_RCPT};
+                              cause,
+                              r.reply,
+                              subject_of(s, c),
+                              ((const struct job *)c->job)->deferrals > 0,
+                              .before_rcpt = r.stage < MAIL_STAGE_RCPT};
+}
+
+static void note_result(struct sender *s, struct job *job, const struct dlv_reply *r)
+{
+    const struct dlv_dest *d = job->core.dest;
+    uint64_t age_ms = s->now.mono.ms - job->submitted_ms;
+    job->delivered = r->sign == DLV_SIGN_DELIVERED;
+    if (job->delivered && job->core.urgent) {
+        s->codes.waiting--;
+        s->codes.late += age_ms > CODE_LATE_MS;
+    }
+    uint64_t ms = dlv_dest_early_retry_ms(d, ++job->deferrals, age_ms, s->now.mono);
+    job->due_ms = s->now.mono.ms + (ms != 0 && dlv_dest_means_volume(d, r->cause, s->now.mono) ? ms : RETRY_MS);
 }
 
 static void conn_replied(struct sender *s, struct conn *c)
@@ -278,8 +305,12 @@ static void conn_replied(struct sender *s, struct conn *c)
     bool again = spared || r.sign == DLV_SIGN_CLOSED;
     if (delivered)
         (void)dlv_record_add(r.mail.record, ENTRY_DELIVERED, &r.mail.traits, 0, s->now.mono);
-    if (!again || !dlv_lane_requeue(l, c->job, spared || c->carried > 0, s->now.mono))
+    if (s->traces && s->retries && !delivered)
+        printf("  %.1f %s: %s\n", seconds_of(s), c->job->urgent ? "code" : "bulk", c->reply.text);
+    if (!again || !dlv_lane_requeue(l, c->job, spared || c->carried > 0, s->now.mono)) {
+        note_result(s, (struct job *)c->job, &r);
         dlv_lane_done(l, c->job, delivered ? DLV_SITE_OK : c->accepted ? DLV_SITE_UNTOUCHED : DLV_SITE_FAILED, r.text);
+    }
     c->job = NULL;
     c->carried += delivered;
     if (r.sign == DLV_SIGN_CLOSED)
@@ -322,15 +353,35 @@ static void perform(struct sender *s, struct lane *l, const struct dlv_lane_acti
     }
 }
 
+static struct job *job_at(struct pr_list *link) { return pr_list_entry(link, struct job, link); }
+
+static void make_due(struct sender *s, struct job *job)
+{
+    struct pr_list *next = job->core.urgent ? s->due.next : &s->due;
+    while (next != &s->due && job_at(next)->core.urgent && job_at(next)->submitted_ms < job->submitted_ms)
+        next = next->next;
+    pr_list_push_back(next, &job->link);
+    s->queued++;
+}
+
 static void take_back_jobs(struct sender *s, struct lane *l)
 {
-    struct dlv_job *job;
-    while ((job = dlv_lane_next_return(l->core)) != NULL) {
-        s->queued++;
-        pr_free(job);
+    struct job *job;
+    while ((job = (struct job *)dlv_lane_next_return(l->core)) != NULL) {
+        if (s->retries) {
+            make_due(s, job);
+        } else {
+            s->queued++;
+            pr_free(job);
+        }
     }
-    while ((job = dlv_lane_next_result(l->core, s->now.mono)) != NULL)
-        pr_free(dlv_lane_ack(l->core, 0, &job->ref));
+    while ((job = (struct job *)dlv_lane_next_result(l->core, s->now.mono)) != NULL) {
+        job = (struct job *)dlv_lane_ack(l->core, 0, &job->core.ref);
+        if (s->retries && !job->delivered)
+            pr_list_push_back(&s->deferred, &job->link);
+        else
+            pr_free(job);
+    }
 }
 
 /* Tenant 0 always has mail, and the others send in bursts. While it is limited, so does tenant 1. */
@@ -338,6 +389,8 @@ static struct dlv_job *job_new(struct sender *s)
 {
     struct host *h = s->host;
     struct job *job = pr_new(struct job);
+    pr_list_init(&job->link);
+    job->submitted_ms = s->now.mono.ms;
     uint32_t tenant = (uint32_t)pr_rng_below(&h->rng, h->tenants);
     bool sends =
         pr_hash_u64(s->now.mono.ms / MINUTE_MS / 2 * h->tenants + tenant) % 2 == 0 || (h->limits_tenant && tenant == 1);
@@ -352,13 +405,15 @@ static void send_jobs(struct sender *s, struct lane *l, const struct dlv_credit 
     l->allowed = credit->jobs_allowed;
     for (uint64_t *sent = &l->sent[source_of(credit->pool)]; *sent < l->allowed && s->queued > 0; ++*sent) {
         s->queued--;
-        struct dlv_job *job = job_new(s);
+        struct dlv_job *job = pr_list_empty(&s->due) ? job_new(s) : &job_at(pr_list_pop_front(&s->due))->core;
         const struct dlv_trait_names names = names_of(job);
         const char *group;
         job->ref.msg_id = job->ref.attempt_id = ++s->ids;
         job->term = 1;
         pr_assert(dlv_lane_add(l->core, job, SITE, credit->pool, s->now.mono) == DLV_ADMIT_OK);
-        if (dlv_lane_wait_ms(job, &names, s->now.mono, &group) > 0) {
+        uint64_t wait_ms = dlv_lane_wait_ms(job, &names, s->now.mono, &group);
+        if (wait_ms > 0) {
+            ((struct job *)job)->due_ms = s->now.mono.ms + wait_ms;
             dlv_lane_begin(l->core, job);
             dlv_lane_done(l->core, job, DLV_SITE_UNTOUCHED, REPLY);
             if (!pr_timer_armed(&l->timer)) /* the queue has no end, so time must pass */
@@ -378,21 +433,45 @@ static void offer_queue(struct sender *s)
     for (struct lane *l = s->lanes; l < s->lanes + s->n_lanes; l++)
         send_jobs(s, l, &(struct dlv_credit){.pool = pool, .jobs_allowed = l->allowed});
     for (struct lane *l = s->lanes; l < s->lanes + s->n_lanes; l++) {
-        if (l->backlog == backlog_of(s))
+        bool urgent = !pr_list_empty(&s->due) && job_at(s->due.next)->core.urgent;
+        if (l->backlog == backlog_of(s) && l->urgent == urgent)
             continue;
         l->backlog = backlog_of(s);
+        l->urgent = urgent;
         dlv_lane_demand(l->core, 0, 1, SITE, pool, l->backlog, 1, s->now.mono);
+        dlv_lane_demand_marks(l->core, 0, SITE, pool, urgent, false, s->now.mono);
         wake(s, l);
     }
 }
 
 void sender_empty_queue(struct sender *s) { s->queued = 0; }
 
+void sender_retry_mail(struct sender *s) { s->retries = true; }
+
 void sender_submit(struct sender *s, uint32_t messages)
 {
+    struct pr_list *it, *tmp;
+    pr_list_foreach (it, tmp, &s->deferred) {
+        if (job_at(it)->due_ms > s->now.mono.ms)
+            continue;
+        pr_list_remove(it);
+        make_due(s, job_at(it));
+    }
     s->queued += messages;
     offer_queue(s);
 }
+
+void sender_submit_code(struct sender *s)
+{
+    struct job *job = (struct job *)job_new(s);
+    job->mail.recipient = ++s->ids + BUSY_MAILBOXES;
+    job->core.urgent = true;
+    s->codes.waiting++;
+    make_due(s, job);
+    offer_queue(s);
+}
+
+struct sender_codes sender_codes(const struct sender *s) { return s->codes; }
 
 static void lane_turn(struct sender *s, struct lane *l)
 {
@@ -463,6 +542,8 @@ struct sender *sender_new(struct host *h, uint32_t deliverers, bool traces, uint
     s->queued = INT64_MAX;
     s->n_lanes = deliverers;
     s->traces = traces;
+    pr_list_init(&s->deferred);
+    pr_list_init(&s->due);
     pr_timerq_init(&s->of_lanes, now_ms);
     pr_timerq_init(&s->of_conns, now_ms);
     for (uint32_t i = 0; i < h->sources; i++)
@@ -476,6 +557,8 @@ void sender_free(struct sender *s)
     for (struct learned_rows *row; (row = pr_map_next(&s->rows, &it, NULL)) != NULL;)
         sched_learned_rows_fini(row);
     pr_map_fini_all(&s->rows);
+    while (!pr_list_empty(&s->deferred) || !pr_list_empty(&s->due))
+        pr_free(job_at(pr_list_pop_front(pr_list_empty(&s->due) ? &s->deferred : &s->due)));
     sched_gate_free(s->gate);
     pr_replies_free(s->rules);
     pr_map_fini(&s->causes);
@@ -515,6 +598,13 @@ void sender_run(struct sender *s, uint64_t until_ms)
             now_ms = PR_MIN(now_ms, until_ms);
         s->now = (struct pr_now){{now_ms}, {now_ms}};
     }
+}
+
+uint32_t sender_learned_rate(const struct sender *s)
+{
+    struct gate_path_info p;
+    return sched_gate_path_get(s->gate, s->now, SITE, PR_SLICE_LIT("0"), &p) == 0 ? p.learned[GATE_LESSON_RATE].level
+                                                                                  : 0;
 }
 
 void sender_trace(const struct sender *s)
