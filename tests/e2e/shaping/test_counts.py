@@ -183,7 +183,7 @@ def test_small_firms_share_a_problem(box):
     wait_until(lambda: check(box) == 2, 30, "it stops much mail")
     refusing.remove("b.example")
     wait_until(
-        lambda: Cli(box).ok("queue", "flush", "b.example") and check(box) == 1,
+        lambda: Cli(box).run("queue", "flush", "b.example") and check(box) == 1,
         60,
         "one firm is left",
     )
