@@ -176,7 +176,7 @@ static void on_frame(struct pr_slice frame)
     pr_assert(rc == 0); /* or a server's words could keep a result from the queue */
     for (size_t i = 0; m.type == WIRE_CREDIT && i < m.credit.n; i++)
         sched.allowed = PR_MAX(sched.allowed, m.credit.items[i].jobs_allowed);
-    for (size_t i = 0; m.type == WIRE_RESULT && i < m.results.n; i++)
+    for (size_t i = 0; m.type == WIRE_RESULT && !m.results.interim && i < m.results.n; i++)
         on_result(&m.results.items[i]);
     for (size_t i = 0; m.type == WIRE_RETURN && i < m.return_.n; i++)
         (void)take_back(&m.return_.items[i]);
