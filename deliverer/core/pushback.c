@@ -198,7 +198,7 @@ bool dlv_dest_means_volume(const struct dlv_dest *d, enum refusal_cause cause, p
 
 /* A deferral is much quicker than a delivery, so a whole mailing could be deferred before the gate can tell a limit
  * from greylisting. A host that accepts nothing in between costs only a few of these delays. */
-static void slow_for_new_host(struct dest_pushback *p, pr_mono now)
+static void slow_a_little(struct dest_pushback *p, pr_mono now)
 {
     if (p->slowed == SLOWED_MAX || now.ms < p->paused_until.ms)
         return;
@@ -229,6 +229,11 @@ static bool note_deferral(struct dlv_job *job, const struct dlv_reply *r, pr_mon
         dlv_dest_error(job->dest, r->text);
     if (adds)
         report_deferral(p, volume, now);
+    /* Retries come back together, which a known rate may not allow, and their next try is far away. */
+    if (!comparable && r->retried && paced && r->cause == REFUSAL_UNKNOWN && !r->uncounted && job->spared < 2) {
+        slow_a_little(p, now);
+        return true;
+    }
     if (!counts || !dlv_groups_deferred(&p->rates, &r->mail, volume, now))
         return repeated && job->urgent && paced;
     job->refusals.counted = true;
@@ -237,7 +242,7 @@ static bool note_deferral(struct dlv_job *job, const struct dlv_reply *r, pr_mon
     p->deferring++;
     bool at_new_host = p->may_limit && in_a_row && !paced && p->decided < NEW_HOST_MESSAGES;
     if (at_new_host)
-        slow_for_new_host(p, now);
+        slow_a_little(p, now);
     if (p->may_limit && (paced || at_new_host) && has_worked(p, now))
         return true; /* the next turn tells a limit from greylisting */
     return (volume || job->urgent) && p->worked_at.ms != 0 && (paced || (in_a_row && volume));

@@ -93,7 +93,7 @@ static uint32_t urgent_pause_max_ms(int64_t paused_ms)
 {
     if (paused_ms >= PATIENCE_MS)
         return THROTTLE_URGENT_PAUSE_MAX_MS;
-    return paused_ms < THROTTLE_PAUSE_MAX_MS ? 8 * 1000 : 16 * 1000;
+    return paused_ms < THROTTLE_PAUSE_MAX_MS ? 8 * 1000 : 10 * 1000;
 }
 
 static bool is_low_limit(const struct mail_throttle *t)
@@ -461,9 +461,7 @@ static void slow_down(struct mail_throttle *t, uint32_t rate, int64_t now)
     t->trial_ms = PR_MAX(next_trial_ms(t, rate, before != 0, paused_ms), confirms ? t->step_ms : 0);
     if (doubted || by_minute != 0)
         t->trial_ms = PR_MIN(t->trial_ms, doubted ? STEP_MIN_MS : STEP_MAX_MS / 2U);
-    uint32_t held_ms = confirms && (by_minute != 0 || t->futile_cuts < 2)
-                           ? PR_MIN((uint32_t)HELD_MESSAGES * HOUR_MS / rate, (uint32_t)HELD_MAX_MS)
-                           : 0;
+    uint32_t held_ms = by_minute != 0 ? PR_MIN((uint32_t)HELD_MESSAGES * HOUR_MS / rate, (uint32_t)HELD_MAX_MS) : 0;
     t->rises_at = now + PR_MAX(STEP_MIN_MS + t->step_ms + t->confirmed_ms / 2, held_ms);
     t->level = t->futile_cuts < FUTILE_CUTS ? PR_MAX(rate, (uint32_t)(HOUR_MS / THROTTLE_PAUSE_MAX_MS)) : 0;
     if (before != 0 && (confirms || enough))

@@ -391,7 +391,7 @@ static void test_transactional_mail_hurries_only_its_pause(void **state)
     pr_throttle_hurry(&r.t);
     assert_int_equal(HOUR_MS / rate(&r), 8000);
     (void)offer(&r, 200, 100);
-    assert_int_equal(HOUR_MS / rate(&r), 16000);
+    assert_int_equal(HOUR_MS / rate(&r), 10000);
     (void)offer(&r, 600, 100);
     assert_int_equal(HOUR_MS / rate(&r), THROTTLE_URGENT_PAUSE_MAX_MS);
     (void)offer(&r, 100, 0);
