@@ -441,6 +441,9 @@ static void slow_down(struct mail_throttle *t, uint32_t rate, int64_t now)
     bool confirms = by_minute != 0 || (!by_chance && is_confirmed(t, rate, before, paused_ms));
     uint32_t most = before == 0 ? note_burst(t, paused_ms) : UINT32_MAX;
     rate = confirms ? rate : PR_MIN(rate, most);
+    /* A limit by the second takes every other message at twice the level, even if it is well above that level. */
+    if (!confirms && doubling_has_failed(t, rate) && rate >= t->level - t->level / MARGIN)
+        rate = PR_MAX(rate, t->level + t->level / 8);
     if (t->doubted_cuts > 0)
         t->doubted_cuts--;
     bool was_low = is_low_limit(t);
