@@ -48,7 +48,8 @@ static json_t *named(const char *before, const json_t *list, const char *member)
 /* Nothing fails yet, or only a small share of the mail, so these leave the health good. */
 static bool is_warning(const json_t *problem)
 {
-    static const char *const kinds[] = {"master_key_unsaved", "certificate_expiring", "single_sender"};
+    static const char *const kinds[] = {"master_key_unsaved", "certificate_expiring", "single_sender",
+                                        "still_suspended"};
     return pr_tree_flag(problem, "warning") || PR_IS_ONE_OF(pr_slice_str(pr_tree_text(problem, "kind")), kinds);
 }
 

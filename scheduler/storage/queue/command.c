@@ -204,7 +204,9 @@ static int put_report(struct pr_buf *b, const struct cmd_report *r)
     if (r->n_items > ITEMS_MAX)
         return PR_ETOOBIG;
     pr_buf_le64(b, r->msg_id);
-    pr_buf_u8(b, (unsigned)r->kind);
+    pr_buf_u8(b, (unsigned)r->kind | (r->expiry_ms != 0 ? CMD_REPORT_HAS_EXPIRY : 0));
+    if (r->expiry_ms != 0)
+        pr_buf_le64(b, r->expiry_ms);
     pr_buf_le64(b, r->next_check_ms);
     pr_buf_le16(b, (uint16_t)r->n_items);
     for (uint32_t i = 0; i < r->n_items; i++) {

@@ -205,7 +205,9 @@ struct cmd_report {
     uint32_t n_items;
     const struct cmd_enqueue *dsn; /* may be NULL: no DSN is wanted */
     uint64_t next_check_ms;        /* 0: unchanged */
+    uint64_t expiry_ms;            /* likewise; needs WIRE_LEVEL_0_7 */
 };
+enum { CMD_REPORT_HAS_EXPIRY = 0x80 }; /* encoded with the kind */
 
 /* HOLD, UNHOLD, DELETE, RETRY */
 struct cmd_admin {

@@ -244,6 +244,9 @@ static int get_report(struct pr_slice *in, struct pr_arena *arena, struct cmd_re
     uint8_t kind;
     PR_TRY(pr_get_le64(in, &r->msg_id));
     PR_TRY(pr_get_u8(in, &kind));
+    if ((kind & CMD_REPORT_HAS_EXPIRY) != 0 && (pr_get_le64(in, &r->expiry_ms) != 0 || r->expiry_ms == 0))
+        return PR_EPARSE;
+    kind &= CMD_REPORT_HAS_EXPIRY - 1;
     if (kind >= CMD_REPORT_KIND_NR)
         return PR_EPARSE;
     r->kind = (enum cmd_report_kind)kind;
