@@ -281,7 +281,7 @@ struct pr_config {
         struct pr_conf_token *tokens;
         size_t n_tokens;
         struct pr_conf_oidc oidc;
-        enum pr_admin_role loopback; /* role of callers on this machine over TCP, while there are no tokens */
+        char own_token[129]; /* see own_token.h; empty: none */
         struct {
             char *certificate, *key, *ca_file, *server_name; /* NULL: not set */
         } tls;

@@ -33,7 +33,7 @@ enum pr_table_type {
     PR_TABLE_OAUTH,
     PR_TABLE_TYPE_NR,
 };
-enum pr_table_tls { PR_TABLE_TLS_AUTO, PR_TABLE_TLS_REQUIRED, PR_TABLE_TLS_VERIFIED };
+enum pr_table_tls { PR_TABLE_TLS_AUTO, PR_TABLE_TLS_REQUIRED, PR_TABLE_TLS_VERIFIED, PR_TABLE_TLS_NONE };
 enum pr_table_scope { PR_TABLE_SCOPE_SUB, PR_TABLE_SCOPE_ONE, PR_TABLE_SCOPE_BASE };
 
 /* A lookup table; common/table performs the look-ups. */

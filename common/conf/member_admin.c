@@ -67,7 +67,9 @@ const char *pr_config_admin_token(const struct pr_config *c)
         if (better || (admin && t->content && !best->content))
             best = t;
     }
-    if (best == NULL || (best->role != PR_ADMIN_ADMIN && c->cluster.token != NULL))
+    if (c->cluster.token != NULL && (best == NULL || best->role != PR_ADMIN_ADMIN))
         return c->cluster.token;
-    return best->token;
+    if (best != NULL)
+        return best->token;
+    return c->admin.own_token[0] != '\0' ? c->admin.own_token : NULL;
 }

@@ -19,7 +19,7 @@ static inline bool pr_hostport_is_set(const struct pr_hostport *at)
 
 /* Could a value of admin.oidc not be read? Then none of it is used. */
 bool pr_config_oidc_is_lost(const struct pr_config *c);
-/* If so, admin.loopback does not apply. */
+/* Are any configured, of our own or of an identity provider? */
 bool pr_config_admin_has_tokens(const struct pr_config *c);
 /* Can other machines connect to it? */
 bool pr_hostport_is_on_network(const struct pr_hostport *at);

@@ -24,8 +24,6 @@
 #include "common/http/workers.h"
 #include "common/net/problems.h"
 #include "common/sys/ip_text.h"
-#include "common/sys/rights.h"
-#include "common/sys/tcp.h"
 #include "common/sys/thread.h"
 
 enum { PROGRESS_BYTES = 4096 }; /* a body that only trickles counts as idle */
@@ -235,18 +233,6 @@ enum pr_http_peer pr_http_peer(const struct pr_http_request *r, struct pr_buf *o
     address_text((const struct sockaddr *)&a, text);
     pr_buf_str(out, text);
     return is_loopback((const struct sockaddr *)&a) ? PR_HTTP_PEER_LOOPBACK : PR_HTTP_PEER_REMOTE;
-}
-
-bool pr_http_peer_is_role(const struct pr_http_request *r)
-{
-    const union MHD_ConnectionInfo *fd = MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_CONNECTION_FD);
-    struct pr_role_user own;
-    uid_t uid = 0;
-    bool known = fd != NULL && pr_tcp_peer_user(fd->connect_fd, &uid);
-    if (known && (uid == 0 || uid == geteuid()))
-        return false;
-    return (pr_role_user_find(geteuid(), "ingress", &own) && (!known || uid == own.uid)) ||
-           (pr_role_user_find(geteuid(), "deliverer", &own) && (!known || uid == own.uid));
 }
 
 bool pr_http_has_hung_up(const struct pr_http_request *r)

@@ -45,8 +45,6 @@ void pr_http_client(const struct pr_http_request *r, char ret[PR_HTTP_CLIENT_LEN
  * "uid 1000" or the address. */
 enum pr_http_peer { PR_HTTP_PEER_UNIX, PR_HTTP_PEER_LOOPBACK, PR_HTTP_PEER_REMOTE, PR_HTTP_PEER_ROLE };
 enum pr_http_peer pr_http_peer(const struct pr_http_request *r, struct pr_buf *out);
-/* True if a client on loopback runs as the user of an ingress or deliverer (separate_users), or may do so. */
-bool pr_http_peer_is_role(const struct pr_http_request *r);
 
 /* A response without a fixed end. `next` is called several times a second; it appends what is new and returns false at
  * the end. Both functions may be called on any thread, but never at the same time. */

@@ -4,9 +4,6 @@
 #ifndef PR_SYS_TCP_H
 #define PR_SYS_TCP_H
 
-#include <stdbool.h>
-#include <sys/types.h>
-
 enum { PR_TCP_IDLE_S = 10, PR_TCP_PROBE_S = 5, PR_TCP_PROBES = 7 };
 enum { PR_TCP_DEAD_MS = 1000 * (PR_TCP_IDLE_S + PR_TCP_PROBES * PR_TCP_PROBE_S) };
 
@@ -14,8 +11,5 @@ enum { PR_TCP_DEAD_MS = 1000 * (PR_TCP_IDLE_S + PR_TCP_PROBES * PR_TCP_PROBE_S) 
  * than 0 replaces that time, and covers waiting output too. It also ends the connection to a living peer whose window
  * stays closed for so long, so a short one suits only small requests. */
 void pr_tcp_watch(int fd, int limit_ms);
-/* The user at the other end of a connection within this machine. False: the kernel does not say,
- * as when that end has been closed. */
-bool pr_tcp_peer_user(int fd, uid_t *ret);
 
 #endif

@@ -42,8 +42,7 @@ bus:
   # bulk_address: ipc:///var/lib/postrider/run/bus-bulk
   # threads: 0                      # that encrypt and move messages; 0: by the number of processors
 
-# Admin API and metrics (HTTP). Whoever can open the unix sockets can change the queue. Over TCP a token gives the rights; while
-# no tokens are configured, only clients on this machine have access, and they can only read.
+# Admin API and metrics (HTTP). Whoever can open the unix sockets can change the queue. Over TCP a token gives the rights.
 admin:
   # The page with destinations, messages and the reason why mail waits: http://127.0.0.1:8080/
   dashboard: 127.0.0.1:8080
@@ -57,9 +56,7 @@ admin:
   # history: 32MiB
   # Address of a trial sink whose messages the dashboard shows; `postrider dev` sets it.
   # inbox: unix:/var/lib/postrider/run/sink.http
-  # Tokens give rights over TCP; cluster.yaml shows them. Without tokens, this is the role of clients on this machine (viewer,
-  # operator, admin, nobody). If a proxy runs on this machine, everybody it admits may seem to be such a client.
-  # loopback: viewer
+  # Over TCP, clients need a token: the one in <data_dir>/admin.token, or one of `tokens`, which cluster.yaml shows.
 
 # --- Receiving ---------------------------------------------------------------------------------------------------------
 

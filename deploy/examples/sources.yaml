@@ -34,7 +34,7 @@ sources:
   # - name: out5
   #   ipv4: 192.0.2.15
   #   ehlo: out5.example.com
-  #   proxy: {protocol: socks5, address: "192.0.2.15:1080", login: postrider, password: "file:/etc/postrider/proxy.password"}
+  #   proxy: {protocol: socks5, address: "10.0.0.6:1080", login: postrider, password: "file:/etc/postrider/proxy.password"}
   # A new address, from which a little more mail may leave each day. The rest uses other sources of its pool:
   # - {name: out6, ipv4: 192.0.2.16, ehlo: out6.example.com, warmup: {start: 2027-01-04}}
   # - name: out7

@@ -20,9 +20,8 @@ delivery:
     servers: [127.0.0.1]
     trusted: true
   mta_sts:
-    enabled: true
     # port: 443
-    # timeout: 1m
+    # timeout: 10s
   tls_policies:
     # Never without TLS, also while the domain publishes no policy.
     - destination: bank.example

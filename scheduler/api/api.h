@@ -16,8 +16,9 @@ enum { API_TIMEOUT_MS = 30000, API_LANES_MAX = 4096 /* as many as the bus takes 
 struct sched_api_caller {
     enum api_role role;
     bool content;
-    bool ambient;     /* allowed without a token, because the request comes from this machine */
+    bool ambient;     /* allowed without a token, in the sandbox */
     bool by_cluster;  /* it has shown the cluster's own token */
+    bool by_own_token; /* see common/conf/own_token.h */
     bool wrong_token, tokens /* tokens: some are configured */;
     bool by_provider;    /* it has shown a valid token of admin.oidc */
     const char *refusal; /* what is wrong with such a token; or NULL */

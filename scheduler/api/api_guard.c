@@ -1,19 +1,22 @@
 /* Access control. The permissions of its folder protect the unix socket: whoever can open it may do everything. Over
- * TCP a token, ours or an identity provider's, identifies the caller and gives the role. Without either only requests from this
- * machine are allowed, with the role in admin.loopback. A tenant's credential opens only the routes that are marked for it, whose
+ * TCP a token, ours or an identity provider's, identifies the caller and gives the role. Only the sandbox admits
+ * requests from this machine without one. A tenant's credential opens only the routes that are marked for it, whose
  * handlers keep to that tenant (tenant_access.h).
  *
  * A proxy on this machine may pass on requests of strangers: recognisably forwarded requests do not count as coming
- * from this machine, and the others may only read. Browsers also send requests for other sites' pages. So over TCP the
+ * from this machine. Browsers also send requests for other sites' pages. So over TCP the
  * headers that tell the origin are checked, and a request without a token must use a host name that nobody else can
  * point to this machine (DNS rebinding).
  *
  * ?node=NAME forwards the request to another node of the cluster after the same checks, because a page may contact one
  * address only; node=* asks all. */
+#include <stdlib.h>
+
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/base/scan.h"
 #include "common/conf/member_admin.h"
+#include "common/conf/own_token.h"
 #include "common/conf/parse/lost.h"
 #include "common/customers/credential.h"
 #include "common/http/workers.h"
@@ -44,6 +47,11 @@ static const struct pr_conf_token *token_of(const struct pr_config *c, struct pr
         if (!pr_config_lacks(c, &c->admin.tokens[i]) && same_secret(given, c->admin.tokens[i].token))
             found = &c->admin.tokens[i];
     return found;
+}
+
+static bool is_open_sandbox(const struct pr_config *c)
+{
+    return getenv(PR_SANDBOX_VARIABLE) != NULL && !pr_config_admin_has_tokens(c);
 }
 
 static bool is_forwarded(const struct pr_http_request *req)
@@ -104,13 +112,17 @@ static void caller_by_token(struct node *n, const struct pr_config *c, const cha
     if (t != NULL) {
         rights = (struct oidc_rights){t->role, t->content};
         pr_buf_str(&user, t->name);
+    } else if (c->admin.own_token[0] != '\0' && same_secret(bearer_in(header), c->admin.own_token)) {
+        rights = (struct oidc_rights){PR_ADMIN_ADMIN, true};
+        ret->by_own_token = true;
+        pr_buf_str(&user, PR_OWN_TOKEN_FILE);
     } else if (sched_oidc_applies(c, bearer_in(header))) {
         ret->refusal = sched_oidc_open(n->oidc, c, bearer_in(header), &user, &rights);
         ret->by_provider = ret->refusal == NULL;
     }
     ret->role = roles[rights.role];
     ret->content = rights.content;
-    ret->wrong_token = t == NULL && !ret->by_provider;
+    ret->wrong_token = t == NULL && !ret->by_own_token && !ret->by_provider;
     if (!ret->wrong_token) {
         pr_buf_clear(&ret->who);
         pr_buf_add(&ret->who, pr_buf_slice(&user));
@@ -151,7 +163,7 @@ bool sched_api_pass_holds(struct node *n, const struct sched_api_pass *p)
     if (p->token != NULL)
         caller_by_token(n, c, p->token, &caller);
     bool holds = p->token != NULL ? caller.role != API_OPEN || is_cluster_token(n, p->token)
-                                  : p->peer == PR_HTTP_PEER_UNIX || (!pr_config_admin_has_tokens(c) && c->admin.loopback != PR_ADMIN_NOBODY);
+                                  : p->peer == PR_HTTP_PEER_UNIX || is_open_sandbox(c);
     sched_api_caller_fini(&caller);
     pr_config_unref(c);
     return holds;
@@ -180,9 +192,8 @@ void sched_api_caller(struct node *n, const struct pr_http_request *req, struct 
         const char *by = pr_http_header(req, "X-Postrider-By");
         if (by != NULL)
             pr_buf_printf(&ret->who, " for %s", by);
-    } else if (ret->peer == PR_HTTP_PEER_LOOPBACK && !pr_config_admin_has_tokens(c) && !is_forwarded(req) &&
-               !(c->separate_users && pr_http_peer_is_role(req))) {
-        ret->role = roles[c->admin.loopback];
+    } else if (ret->peer == PR_HTTP_PEER_LOOPBACK && is_open_sandbox(c) && !is_forwarded(req)) {
+        ret->role = API_ADMIN;
         ret->ambient = true;
     }
     ret->tokens = pr_config_admin_has_tokens(c);
@@ -252,13 +263,13 @@ static bool refuse_caller(const struct sched_api_caller *c, const struct api_ope
         pr_http_error(out, 401, "token", "%s", c->refusal);
     else if (c->by_provider && c->role == API_OPEN)
         pr_http_error(out, 403, "role", "none of the token's groups is in admin.oidc.groups");
-    else if (c->wrong_token || (c->role == API_OPEN && c->tokens))
-        pr_http_error(out, 401, "token", c->wrong_token ? "the token is not valid" : "a token is needed: Authorization: Bearer TOKEN");
+    else if (c->wrong_token)
+        pr_http_error(out, 401, "token", "the token is not valid%s",
+                      c->tokens ? "" : ": this scheduler's is in <data_dir>/" PR_OWN_TOKEN_FILE
+                                       ", and a cluster with cluster.nodes needs admin.tokens");
     else if (c->role == API_OPEN)
-        pr_http_error(out, 403, "no_tokens", "access requires a token here, and admin.tokens is empty");
-    else if (c->role < right->role && c->ambient)
-        pr_http_error(out, 403, "role", "this requires the role %s: use a token of admin.tokens or the unix socket, or change "
-                                        "admin.loopback if no proxy runs on this machine", names[right->role]);
+        pr_http_error(out, 401, "token", "a token is needed, such as the one in <data_dir>/" PR_OWN_TOKEN_FILE
+                                         ": Authorization: Bearer TOKEN");
     else if (c->role < right->role)
         pr_http_error(out, 403, "role", "this requires the role %s", names[right->role]);
     else

@@ -65,13 +65,15 @@ static void write_headers(struct node *n, const struct pr_http_request *req, con
     const char *given = w->for_node ? NULL : pr_http_header(req, "Authorization"), *revision = pr_http_header(req, "If-Match");
     struct sched_api_caller c;
     sched_api_caller(n, req, &c);
+    if (c.by_own_token) /* no other node knows it */
+        given = NULL;
     if (given != NULL && !c.by_cluster)
         pr_buf_printf(out, "Authorization: %s\r\n", given);
     else
         pr_buf_printf(out, "X-Postrider-By: %.*s\r\n", PR_SLICE_ARG(pr_buf_slice(&c.who)));
     if ((given == NULL || c.by_cluster) && n->cluster_token != NULL)
         pr_buf_printf(out, "Authorization: Bearer %s\r\n" API_RIGHTS_HEADER ": %d%d\r\n", n->cluster_token, (int)c.role, (int)c.content);
-    else if (given == NULL && (c.peer == PR_HTTP_PEER_UNIX || w->for_node) && own_token != NULL)
+    else if (given == NULL && (c.peer == PR_HTTP_PEER_UNIX || c.by_own_token || w->for_node) && own_token != NULL)
         pr_buf_printf(out, "Authorization: Bearer %s\r\n", own_token);
     if (revision != NULL && w->method.len == 0)
         pr_buf_printf(out, "If-Match: %s\r\n", revision);

@@ -102,7 +102,7 @@ function askToken() {
     start();
   } }, h('label', { class: 'wide' }, 'Token', h('input', { name: 'token', type: 'password', required: true, autocomplete: 'off' })),
   h('button', { class: 'main' }, 'Sign in'));
-  open('Sign in', h('p', {}, 'Enter a token from admin.tokens or your identity provider, or a tenant\'s credential. It is kept until you close this tab.'), form);
+  open('Sign in', h('p', {}, 'Enter your token or credential. It is kept until you close this tab. The operator finds a token in the server\'s data directory, by default in /var/lib/postrider/admin.token.'), form);
 }
 
 /* whole: gives all objects of the list for its CSV, if the table shows only some; false: the list has a button elsewhere. */

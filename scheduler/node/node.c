@@ -2,6 +2,7 @@
  * it), HTTP, and the shards, either at once or when the node gets its place. If a shard fails, the process stops and
  * acknowledges nothing more. Stop: leadership is handed over, then the shards stop (the bus still sends their last
  * answers), then the bus, then the connections. */
+#include "common/conf/own_token.h"
 #include "common/net/failures.h"
 #include "scheduler/api/context.h"
 
@@ -142,6 +143,9 @@ static void count_sources(struct node *n)
 static int start_http(struct node *n)
 {
     const struct pr_hostport *more = &n->config->admin.dashboard;
+    int err = pr_own_token_make(n->config);
+    if (err != 0)
+        pr_error(n->log, "admin_token_unwritable", PR_S("dir", n->config->data_dir), PR_S("error", strerror(err)));
     n->admin_certificate = sched_admin_certificate_new(n);
     int rc = sched_node_serve_http(n, &n->config->admin.scheduler, &n->http);
     /* The node can work without the dashboard's own address. */

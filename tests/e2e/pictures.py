@@ -9,6 +9,7 @@ import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 # pylint: disable=wrong-import-position
+from harness.admin import TOKEN  # noqa: E402
 from harness.box import ROOT  # noqa: E402
 from harness.browser import Browser  # noqa: E402
 from harness.cluster import Cluster  # noqa: E402
@@ -68,7 +69,7 @@ def send(c, until):
 def main():
     out = sys.argv[1] if len(sys.argv) > 1 else f"{ROOT}/docs"
     c = Own("pictures", CONFIG)
-    browser = Browser()
+    browser = Browser(TOKEN)
     try:
         for domain, (_, rules) in HOSTS.items():
             sink = c.new_sink(host=c.host(), rules=rules, name=f"mx.{domain}")

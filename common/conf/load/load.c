@@ -13,6 +13,7 @@
 
 #include "common/base/text.h"
 #include "common/conf/impl.h"
+#include "common/conf/own_token.h"
 #include "common/conf/delivery/local.h"
 #include "common/conf/load.h"
 #include "common/conf/load/parts.h"
@@ -153,6 +154,8 @@ static int load_text(const struct purpose *p, struct pr_conf_report *report, str
     if (p->running != NULL)
         pr_conf_keep_running(c, report->readers, p->running);
     pr_conf_cluster_joined(c, report);
+    if ((report->readers & (PR_CONF_BY_SCHEDULER | PR_CONF_BY_COMMAND)) != 0)
+        pr_own_token_load(c);
     derive(c);
     pr_conf_tables_derive(c, report);
     pr_conf_tables_share(c);

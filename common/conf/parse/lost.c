@@ -27,7 +27,6 @@ static const struct conf_lost_rule rules[] = {
     {"admin.tokens[].", 0, CONF_LOST_PART, "nobody has access with this token"},
     {"admin.oidc.", 0, CONF_LOST_DEFAULT, "the identity provider's tokens are refused"},
     {"admin.notify_url", 0, CONF_LOST_DEFAULT, "nobody is notified of problems"},
-    {"admin.loopback", S, CONF_LOST_DEFAULT, DEFAULT},
     {"admin.tls.certificate", 0, CONF_LOST_FILE, "the admin API does not answer over TCP"},
     {"admin.tls.key", 0, CONF_LOST_FILE, "the admin API does not answer over TCP"},
     {"admin.tls.ca_file", 0, CONF_LOST_FILE, "other schedulers cannot be asked"},

@@ -73,7 +73,7 @@
              "and mta_sts=yes."},
     {.path = "delivery.credentials", .type = CONF_ENTRIES, FIELDS(delivery.credentials, delivery.n_credentials), .max = 20000,
      .help = "Logins at smarthosts (Postfix: smtp_sasl_password_maps). Such a host must have a valid certificate, unless "
-             "tls_policies has an entry for it, or in_clear is set."},
+             "in_clear is set."},
     {.path = "delivery.credentials[].next_hop", .type = CONF_DEST, .flags = CONF_F_KEY, CREDENTIALS(next_hop),
      .help = "As written in routes or fallback_relays: \"[smtp.example.com]:587\"."},
     {.path = "delivery.credentials[].login", .type = CONF_STRING, CREDENTIALS(login), .max = 255,
@@ -103,7 +103,7 @@
     {.path = "delivery.tls_required_header", .type = CONF_BOOL, FIELD(delivery.tls_required_header), .def = "true",
      .help = "Obey the header field TLS-Required: No (RFC 8689), except towards a host that gets a login (Postfix: tls_required_enable)."},
     {.path = "delivery.credentials_tls", .type = CONF_ENUM, FIELD(delivery.credentials_tls), .def = "verified", .choices = "verified|required|optional",
-     .help = "TLS for logins from a table, unless the next hop has its own TLS policy. verified: with a valid certificate. required:"
+     .help = "TLS for logins from a table. verified: with a valid certificate. required:"
              " with any certificate. optional: also log in without TLS, exposing the password to eavesdroppers."},
     {.path = "delivery.credentials_mechanisms", .type = CONF_CHOICE, .flags = CONF_F_LIST, .def = "SCRAM-SHA-256, PLAIN, LOGIN",
      FIELDS(delivery.credentials_mechanisms.names, delivery.credentials_mechanisms.n), .choices = "SCRAM-SHA-256|PLAIN|LOGIN",
@@ -125,7 +125,8 @@
     {.path = "delivery.refused_networks", .type = CONF_CIDR, .flags = CONF_F_LIST,
      FIELDS(delivery.refused_networks, delivery.n_refused_networks),
      .def = "0.0.0.0/8, 127.0.0.0/8, 169.254.0.0/16, 224.0.0.0/4, 240.0.0.0/4, ::/128, ::1/128, fe80::/10, ff00::/8",
-     .help = "Mail exchangers found in DNS are never contacted in these networks. Next hops in routes are exempt."},
+     .help = "Mail exchangers found in DNS are never contacted in these networks. Next hops in routes are exempt. "
+             "Mail of customers also stays out of private networks."},
     SECTION("delivery.dns", "Looking up mail exchangers and addresses."),
     {.path = "delivery.dns.servers", .type = CONF_SERVER, .flags = CONF_F_LIST,
      FIELDS(delivery.dns_servers, delivery.n_dns_servers), .def = "", .def_help = "/etc/resolv.conf",
@@ -139,12 +140,11 @@
      .min = SECOND, .max = 7 * DAY, .help = "Maximum time to cache answers."},
     {.path = "delivery.dns.negative_ttl_max", .type = CONF_DURATION, FIELD(delivery.dns_negative_ttl_max_ms),
      .def = "5m", MS, .min = SECOND, .max = DAY, .help = "Maximum time to cache negative answers."},
-    SECTION("delivery.mta_sts", "TLS policies that domains publish over HTTPS (RFC 8461)."),
-    {.path = "delivery.mta_sts.enabled", .type = CONF_BOOL, FIELD(delivery.mta_sts.enabled), .def = "false",
-     .help = "Follow the policies of all domains that have no entry in tls_policies or tls_table."},
+    SECTION("delivery.mta_sts", "TLS policies that domains publish over HTTPS (RFC 8461). They apply to all domains "
+                                "without an entry in tls_policies or tls_table."),
     {.path = "delivery.mta_sts.port", .type = CONF_UINT, FIELD(delivery.mta_sts.port), .def = "443", .min = 1, .max = 65535,
      .help = "Port of the policy servers."},
-    {.path = "delivery.mta_sts.timeout", .type = CONF_DURATION, FIELD(delivery.mta_sts.timeout_ms), .def = "1m", MS, .min = 100,
+    {.path = "delivery.mta_sts.timeout", .type = CONF_DURATION, FIELD(delivery.mta_sts.timeout_ms), .def = "10s", MS, .min = 100,
      .max = 5 * MINUTE, .help = "How long the first mail for a domain waits for its policy."},
     SECTION("delivery.tls_reports", "Daily TLS reports to domains that ask for them (RFC 8460)."),
     {.path = "delivery.tls_reports.from", .type = CONF_STRING, FIELD(delivery.tls_reports.from), .max = 254, .def_help = "no reports",

@@ -20,8 +20,8 @@
      FIELDS(feedback.complaint_addresses, feedback.n_complaint_addresses), .max = 254, .def_help = "none",
      .help = "The addresses that you have given to the feedback loops of mailbox providers. Anybody may send to them."},
     {.path = "feedback.max_age", .type = CONF_DURATION, FIELD(feedback.max_age_ms), .def = "30d", MS, .min = DAY, .max = 365 * DAY,
-     .help = "Mail to an older return path is refused, and a complaint about an older message is only forwarded. Whole days, from the "
-             "arrival or release of the message. Unsubscribe links do not expire."},
+     .help = "Mail to an older return path is refused, and a complaint about an older message is only forwarded. Whole days, from about "
+             "the time when the message left. Unsubscribe links do not expire."},
     {.path = "feedback.forward_to", .type = CONF_STRING, FIELD(feedback.forward_to), .max = 254, .def_help = "the postmaster",
      .help = "Recipient of unrecognized mail to return paths and complaint addresses."},
     {.path = "feedback.forward", .type = CONF_ENUM, FIELD(feedback.forward_all), .def = "unknown", .choices = "unknown|all",

@@ -107,8 +107,7 @@
      .help = "The replicas of a scheduler unreachable for this long are rebuilt on the others, unless more than a third of the "
              "schedulers are unreachable. 0: never."},
     {.path = "cluster.retire_after", .type = CONF_DURATION, FIELD(cluster.retire_after_ms), .def = "1d", MS, .min = SECOND, .max = 365 * DAY,
-     .help = "A surplus shard is deleted once it has been empty this long and its events are gone. Below 10m, a request repeated with "
-             "its Idempotency-Key may be queued twice."},
+     .help = "A surplus shard is deleted once it has been empty this long and its events are gone."},
     {.path = "cluster.replace_after", .type = CONF_DURATION, FIELD(cluster.replace_after_ms), .def = "0", MS, .max = DAY,
      .help = "A node that lost its disk replaces its old member automatically after asking for this long, if that member has been "
              "unreachable as long. The other members must form a majority in every shard. 0: the node waits for `postrider "
@@ -125,8 +124,7 @@
              "`postrider keys`. A reload rereads the list. Without this setting the bus is not secured."},
 
     SECTION("admin", "Admin API, dashboard and metrics of each daemon (HTTP). The unix socket gives full access. TCP clients need a "
-                     "token; if none is configured, only this machine has access, "
-                     "with the role in admin.loopback."),
+                     "token. Each scheduler makes one with all rights: <data_dir>/admin.token."),
     {.path = "admin.scheduler", .type = CONF_HOSTPORT, FIELD(admin.scheduler),
      .def_help = "unix:<runtime_dir>/scheduler.http", .reload = PR_CONF_RESTART,
      .help = "Queue, destinations and metrics; the postrider command connects here."},
@@ -140,7 +138,7 @@
     {.path = "admin.inbox", .type = CONF_HOSTPORT, FIELD(admin.inbox), .def_help = "none", .reload = PR_CONF_RESTART,
      .help = "Address of a test sink (`postrider sink run --http`) whose messages the dashboard shows."},
     {.path = "admin.tokens", .type = CONF_ENTRIES, FIELDS(admin.tokens, admin.n_tokens), .max = 1000,
-     .help = "Tokens for the scheduler's admin API over TCP. Metrics and probes need none."},
+     .help = "Further tokens for the admin API over TCP. Metrics and probes need none."},
     {.path = "admin.tokens[].name", .type = CONF_STRING, .flags = CONF_F_KEY, TOKEN(name), .max = 60,
      .help = "Appears in the audit log."},
     {.path = "admin.tokens[].role", .type = CONF_ENUM, TOKEN(role), .def = "viewer", .choices = "viewer|operator|admin",
@@ -151,9 +149,6 @@
              "$POSTRIDER_TOKEN, or else the first token with role admin."},
     {.path = "admin.tokens[].content", .type = CONF_BOOL, TOKEN(content), .def = "false",
      .help = "Allows reading message content too."},
-    {.path = "admin.loopback", .type = CONF_ENUM, FIELD(admin.loopback), .def = "viewer", .choices = "viewer|operator|admin|nobody",
-     .help = "Role of local TCP clients while there are no tokens. Requests through a local proxy may look local: then use `nobody`, or "
-             "tokens."},
     {.path = "admin.history", .type = CONF_SIZE, FIELD(admin.history_bytes), .def = "32MiB", .min = MIB(1), .max = GIB(16),
      .reload = PR_CONF_RESTART,
      .help = "Memory per scheduler for message history (`postrider msg trace`, also after delivery). New events replace the oldest "

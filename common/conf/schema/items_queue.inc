@@ -12,7 +12,8 @@
              "setting. Turning it off leaves stored mail compressed."},
     {.path = "queue.lifetime", .type = CONF_DURATION, FIELD(queue.lifetime_ms), .def = "5d", MS, .min = SECOND,
      .max = 100 * DAY,
-     .help = "A message bounces if it is undelivered after this time (Postfix: maximal_queue_lifetime)."},
+     .help = "A message bounces if it is undelivered after this time (Postfix: maximal_queue_lifetime). Unless you shorten "
+             "it, waiting for a warm-up, cap, quota, suspension or hold does not count, up to an age of 30 days."},
     {.path = "queue.lifetimes", .type = CONF_ENTRIES, FIELDS(queue.lifetimes, queue.n_lifetimes), .max = 100000,
      .help = "Other lifetimes for classes and tenants. An entry with both takes precedence, then one with the tenant, then one with "
              "the class. A message's own deadline can only shorten its lifetime."},

@@ -38,9 +38,10 @@
     {.path = "tables[].user", .type = CONF_STRING, TABLE(user), .max = 1000, .help = "Login for the servers."},
     {.path = "tables[].password", .type = CONF_SECRET, TABLE(password), .help = "Password for this login."},
     {.path = "tables[].database", .type = CONF_STRING, TABLE(database), .max = 1000, .help = "Name of the database on the servers."},
-    {.path = "tables[].tls", .type = CONF_ENUM, TABLE(tls), .def = "auto", .choices = "auto|required|verified",
-     .help = "auto: the client library's default, which never checks certificates. required: only encrypted. verified: the server must "
-             "also have a certificate for its name."},
+    {.path = "tables[].tls", .type = CONF_ENUM, TABLE(tls), .def = "auto", .choices = "auto|required|verified|none",
+     .help = "auto: verified if the server gets a password or token, except over loopback or a unix socket without TLS. "
+             "verified: encrypted, with a certificate for the server's name. required: encrypted, with any certificate. "
+             "none: no demands, for a network that is encrypted otherwise."},
     {.path = "tables[].tls_ca", .type = CONF_PATH, TABLE(tls_ca), .def_help = "the system's",
      .help = "PEM file: certificate authorities for the servers."},
     {.path = "tables[].result_format", .type = CONF_STRING, TABLE(result_format), .max = 1000, .def_help = "%s",
@@ -69,7 +70,7 @@
      .help = "The first of these claims that a token has is the login."},
     {.path = "tables[].oauth.issuer", .type = CONF_STRING, TABLE(oauth.issuer), .max = 1000, .def_help = "any",
      .help = "Tokens must be from this issuer (iss). Required with a file of keys."},
-    {.path = "tables[].oauth.audience", .type = CONF_STRING, TABLE(oauth.audience), .max = 1000, .def_help = "any",
+    {.path = "tables[].oauth.audience", .type = CONF_STRING, TABLE(oauth.audience), .max = 1000, .def_help = "user",
      .help = "Tokens must be for this audience (aud). Required with a file of keys."},
     {.path = "tables[].oauth.scope", .type = CONF_STRING, TABLE(oauth.scope), .max = 1000, .def_help = "any",
      .help = "Tokens must have this scope. Clients are told about it."},

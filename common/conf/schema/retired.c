@@ -7,6 +7,7 @@
 /* Sorted. */
 const char *const pr_conf_retired[] = {
     "adaptive_replies",
+    "admin.loopback",
     "backup.fencing",
     "cluster.limit_failover",
     "count_refusals",
@@ -19,6 +20,7 @@ const char *const pr_conf_retired[] = {
     "customers.refuse_ambiguous_delete",
     "customers.webhooks.skip_refused",
     "delivery.credentials_any_spelling",
+    "delivery.mta_sts.enabled",
     "delivery.source_by_domain",
     "delivery.warmup_by_volume",
     "events.refusals",

@@ -16,7 +16,6 @@ enum conf_phase { CONF_DECODED, CONF_INDEXED };
 /* In the order in which they run. Some keep quiet after an earlier error; repeated values come last because the others
  * may say more. */
 #define CONF_VALIDATORS(ROW)                                                                                           \
-    ROW(pr_conf_loopback_check, CONF_DECODED)                                                                          \
     ROW(pr_conf_hostname_check, CONF_DECODED)                                                                          \
     ROW(pr_conf_addresses_check, CONF_DECODED)                                                                         \
     ROW(pr_conf_reputation_check, CONF_DECODED)                                                                        \

@@ -200,16 +200,3 @@ void pr_conf_dkim_check(const struct conf_check *k)
     pr_map_fini(&files);
     pr_arena_fini(&arena);
 }
-
-static bool is_tcp(const struct pr_hostport *at) { return at->host != NULL; }
-
-/* With a proxy on this machine, requests of strangers seem to come from here. */
-void pr_conf_loopback_check(const struct conf_check *k)
-{
-    const struct pr_config *c = k->c;
-    bool acts = c->admin.loopback == PR_ADMIN_OPERATOR || c->admin.loopback == PR_ADMIN_ADMIN;
-    if (acts && c->admin.n_tokens == 0 && (is_tcp(&c->admin.scheduler) || is_tcp(&c->admin.dashboard)))
-        warn_at(k, place(k, "admin.loopback", NULL), "tokens (admin.tokens), or viewer",
-                "whoever reaches the admin API on this machine may change and delete mail, also through a proxy that "
-                "runs here");
-}

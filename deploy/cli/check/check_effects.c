@@ -60,7 +60,6 @@ static void check_needs(const struct check *k)
     } rows[] = {
         {"cluster.node", c->cluster.on, "there are no cluster.nodes"},
         {"cluster.replace_after", c->cluster.on, "there are no cluster.nodes"},
-        {"admin.loopback", !pr_config_admin_has_tokens(c) || c->admin.loopback == PR_ADMIN_NOBODY, "there are admin.tokens, which give the rights"},
         {"ingress.auth.users", auth, no_auth},
         {"ingress.auth.dovecot", auth, no_auth},
         {"ingress.auth.tables", auth, no_auth},

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/conf/own_token.h"
 #include "common/sys/file.h"
 #include "common/sys/spawn.h"
 #include "deploy/cli/base/commands.h"
@@ -174,8 +175,10 @@ static int add_daemons(struct dev *d)
                                    SCHEDULER_MS);
         if (code == CLI_OK && d->nodes > 1)
             cli_supervisor_setenv(d->supervisor, pr_buf_cstr(&name));
-        if (code == CLI_OK)
+        if (code == CLI_OK) {
             cli_supervisor_setenv(d->supervisor, pr_buf_cstr(&port));
+            cli_supervisor_setenv(d->supervisor, PR_SANDBOX_VARIABLE "=1");
+        }
         pr_buf_fini(&name);
         pr_buf_fini(&port);
     }

@@ -41,7 +41,6 @@ bool cli_dev_config_write(const struct dev_config *d, const char *path)
                   "admin:\n"
                   "  dashboard: 127.0.0.1:${env:" DEV_DASHBOARD_VARIABLE ":-%u}\n"
                   "  inbox: unix:%s/run/sink.http\n"
-                  "  loopback: admin\n"
                   "  history: 16MiB\n",
                   (unsigned)d->dashboard_port, d->dir);
     (void)fprintf(f,

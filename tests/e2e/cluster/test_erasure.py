@@ -35,7 +35,6 @@ CONFIG = {
     "queue": {"shards": 2, "retry": ["1h"]},
     "ingress": {"threads": 1},
     "admin": {
-        "loopback": "admin",
         "tokens": [{"name": "operator", "role": "admin", "token": "the-token-of-an-operator", "content": True}],
     },
     "events": {"enabled": True},

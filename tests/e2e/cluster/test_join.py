@@ -121,7 +121,7 @@ def test_one_machine_grows_to_three_without_a_restart(first):
     wait_until(lambda: votes_everywhere(first.api, 3), 90, three.process("scheduler").log.tail)
     assert members(first.api)["two"]["zone"] == "rack-2"
     two.cli.ok("wait", "quorum-plus-one")
-    with pytest.raises(ApiError, match="403"):
+    with pytest.raises(ApiError, match="401"):
         Admin(f"127.0.0.1:{two.port + 3}").get("/api/v1/join", node="three")
 
     # The first ingress and deliverer have never been told of the others, and their only scheduler is gone.

@@ -25,7 +25,6 @@ TURNS = range(5)
 CONFIG = {
     "queue": {"shards": 4, "copies": 3, "retry": ["1h"]},
     "admin": {
-        "loopback": "admin",
         "tokens": [{"name": "operator", "role": "admin", "token": "the-token-of-an-operator", "content": True}],
     },
     "events": {"enabled": True, "consumers": [{"name": "all", "type": "file"}]},

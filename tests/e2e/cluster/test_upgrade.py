@@ -253,7 +253,7 @@ def test_mail_of_a_stored_tenant_never_leaves_unsigned(cluster):
 def test_an_upgrade_is_taken_back_until_it_is_finalized(request, single):
     """The old version gets back all that both have stored."""
     release = old_version()
-    config = {"queue": {"shards": 2}, "admin": {"loopback": "admin"}, **old_file()}
+    config = {"queue": {"shards": 2}, **old_file()}
     c = Box(request.node.name, config) if single else Cluster(request.node.name, config)
     request.addfinalizer(c.close)
     schedulers, keys, sent = ["scheduler"] if single else list(c.nodes), {}, []

@@ -7,6 +7,7 @@ import threading
 import jsonschema
 import pytest
 
+from harness.admin import TOKEN, TOKENS
 from harness.box import Box
 from harness.browser import Browser, chromium
 from harness.cli import Cli
@@ -30,7 +31,7 @@ def words(cli, asked):
 
 @pytest.fixture(scope="module")
 def box():
-    b = Box("test_find_log", {**CONFIG, "admin": {"dashboard": WEB, "loopback": "admin"}, "ingress": {"header_fields": {"campaign": ["X-Campaign"]}}})
+    b = Box("test_find_log", {**CONFIG, "admin": {"dashboard": WEB, "tokens": TOKENS}, "ingress": {"header_fields": {"campaign": ["X-Campaign"]}}})
     b.sink.rules["rcpt"] = lambda session, address: {"gone": EVIL, "late": "452 4.2.2 mailbox full"}.get(address.strip("<>")[:4])
     try:
         b.start()
@@ -147,7 +148,7 @@ def test_reply_explain_tells_the_class(box):
 @pytest.mark.skipif(chromium() is None, reason="no chromium: deploy/install-deps.sh test-all")
 @pytest.mark.deadline(300)
 def test_page(box):
-    page = Browser()
+    page = Browser(TOKEN)
 
     def shot(name):
         if os.environ.get("POSTRIDER_SHOTS"):

@@ -7,6 +7,9 @@ from urllib.parse import urlencode
 
 from . import barrier
 
+TOKEN = "3f9c1b7e5a2d4c68b0e1f7a9d3c5b2e4"
+TOKENS = [{"name": "tests", "role": "admin", "token": TOKEN}]
+
 
 class _Unix(http.client.HTTPConnection):
     def __init__(self, path, timeout):

@@ -27,7 +27,8 @@ def chromium():
 
 
 class Browser:
-    def __init__(self):
+    def __init__(self, token=None):
+        """token: pages begin signed in with it."""
         from_us, to_browser = os.pipe()
         from_browser, to_us = os.pipe()
         self.dir = tempfile.mkdtemp(prefix="pr-browser-", dir=os.environ.get("POSTRIDER_TMP", "/var/tmp"))
@@ -53,6 +54,8 @@ class Browser:
         for domain in ("Page", "Runtime", "Log", "Network"):
             self.call(domain + ".enable")
         self.call("Page.addScriptToEvaluateOnNewDocument", source=SHIFTED_DATE % ((time.time() - machine_time()) * 1000))
+        if token:
+            self.call("Page.addScriptToEvaluateOnNewDocument", source=f"if (location.host) sessionStorage.token ??= {json.dumps(token)}")
 
     def _read(self, deadline):
         while b"\0" not in self.rest:

@@ -4,7 +4,7 @@ import shutil
 import signal
 
 from . import elections
-from .admin import Admin, ApiError
+from .admin import TOKENS, Admin, ApiError
 from .box import Box, Daemon, merge, save_yaml
 from .cli import Cli
 from .ports import free_port
@@ -94,7 +94,7 @@ class Cluster(Box):
 
     def base(self):
         keys = {"keys": self.keys_of("roles")} if self.keys else {}
-        return merge(super().base(), {"cluster": {"nodes": self.listed, **keys}, "admin": {"loopback": "admin"}})
+        return merge(super().base(), {"cluster": {"nodes": self.listed, **keys}, "admin": {"tokens": TOKENS}})
 
     def write_config(self, extra=None):
         """Writes one file for the roles without a node, and one for each node and each further deliverer."""

@@ -172,9 +172,12 @@ def reads_memory(_, pid):
     return False
 
 
-def lists_the_queue(_, port):
+def lists_the_queue(_, at):
+    port, token_file = at
+    with open(token_file, "rb") as f:
+        token = f.read().strip()
     s = socket.create_connection(("127.0.0.1", port), 20)
-    s.sendall(b"GET /api/v1/messages HTTP/1.0\r\nHost: localhost\r\n\r\n")
+    s.sendall(b"GET /api/v1/messages HTTP/1.0\r\nAuthorization: Bearer %s\r\n\r\n" % token)
     return s.makefile("rb").readline().split()[1] == b"200"
 
 

@@ -8,6 +8,7 @@ import pty
 import subprocess
 
 import pytest
+from harness.admin import TOKEN, TOKENS
 from harness.box import Box, program
 from harness.browser import Browser, chromium
 from harness.cli import Cli
@@ -23,7 +24,7 @@ SUBJECT, REASON = f"Zoë{DIRECTIONS}fdp.exe", f"Zoë{CONTROLS}moves"
 def site():
     with contextlib.closing(Box("controls")) as box:
         box.web = f"127.0.0.1:{free_port()}"
-        box.start(config={"admin": {"dashboard": box.web, "loopback": "admin"}})
+        box.start(config={"admin": {"dashboard": box.web, "tokens": TOKENS}})
         box.submit("ann@dest.example", f"From: <s@src.example>\r\nSubject: {SUBJECT}\r\n\r\nhello\r\n".encode())
         box.got = box.sink.one("ann@dest.example")
         Customers(box).do("POST", "suppressions", {"action": "add", "addresses": ["a@b.example"], "reason": REASON})
@@ -70,7 +71,7 @@ def test_the_dashboard(site):
         HTMLAnchorElement.prototype.click = () => {};
         URL.createObjectURL = blob => resolve(blob.text());
         [...document.querySelectorAll('main .csv')].find(button => button.offsetParent).click(); })"""
-    with contextlib.closing(Browser()) as page:
+    with contextlib.closing(Browser(TOKEN)) as page:
         page.go(f"http://{site.web}/#/suppressions")
         page.wait("document.querySelector('main').innerText.includes('Zoë')")
         assert_shown(page.js("document.body.textContent"))

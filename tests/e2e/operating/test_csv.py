@@ -9,6 +9,7 @@ import re
 
 import pytest
 
+from harness.admin import TOKEN, TOKENS
 from harness.box import Box
 from harness.browser import Browser, chromium
 from harness.cli import Cli
@@ -37,7 +38,7 @@ def site():
         box.sink.rules["rcpt"] = lambda _, to: "550 5.1.1 no such user"
         config = {feature: {"enabled": True} for feature in ("events", "statistics", "suppression")}
         config["ingress"] = {"http": {"address": f"127.0.0.1:{app.port}", "tokens": box.dir + "/tokens"}}
-        box.start(config={**config, "admin": {"dashboard": box.web, "loopback": "admin"}})
+        box.start(config={**config, "admin": {"dashboard": box.web, "tokens": TOKENS}})
         for more in ({"release_in": 86400}, {"metadata": {"a": 1}}):
             people = [f"+r{i}@dest.example" for i in range(MAILS)]
             app.ok(simple(None, recipients=people, subject=FORMULA, campaign="spring", notify="never", **more))
@@ -113,7 +114,7 @@ def test_every_list_of_the_dashboard(site):
         "deliverability?campaign=spring",
         "messages?recipient=%2Br1@dest.example",
     ]
-    with contextlib.closing(Browser()) as page:
+    with contextlib.closing(Browser(TOKEN)) as page:
         for i, place in enumerate([*sizes, *others]):
             page.size(360 if i % 2 else 1280, 900)
             page.go(f"http://{site.web}/?{i}#/{place}")

@@ -5,7 +5,7 @@ import os
 
 import pytest
 
-from harness.admin import Admin
+from harness.admin import TOKEN, TOKENS, Admin
 from harness.browser import Browser, chromium
 from harness.ports import free_port
 from harness.sink import Slow
@@ -14,7 +14,7 @@ from harness.wait import wait_until
 WEB = f"127.0.0.1:{free_port()}"
 CLOSED = f"[127.0.0.1]:{free_port()}"
 EVIL = "450 <img src=x onerror=alert(1)>busy"
-CONFIG = {"queue": {"retry": ["1h"]}, "admin": {"dashboard": WEB, "loopback": "admin"}, "limits": [{"destination": "bigmail.example", "connections": 2}],
+CONFIG = {"queue": {"retry": ["1h"]}, "admin": {"dashboard": WEB, "tokens": TOKENS}, "limits": [{"destination": "bigmail.example", "connections": 2}],
           "routes": [{"domain": "client.example", "via": CLOSED}, {"domain": ".client.example", "via": CLOSED}],
           "sources": [{"name": "news", "ipv4": "127.0.0.1", "ehlo": "news.example.com"}]}
 
@@ -39,7 +39,7 @@ def busy(shared):
 
 @pytest.fixture(scope="module")
 def page():
-    b = Browser()
+    b = Browser(TOKEN)
     yield b
     b.close()
 
@@ -260,7 +260,7 @@ def test_a_next_hop_is_a_destination(overview, shared):
     by = shared.api.get("/api/v1/shape?by=destination")["destinations"]
     assert {d["destination"]: d["total"] for d in by}[CLOSED] == 3
     assert "client.example" in {d["destination"] for d in shared.api.get("/api/v1/shape")["destinations"]}
-    assert Admin(WEB).request("GET", "/api/v1/shape?by=age")[0] == 400
+    assert Admin(WEB, token=TOKEN).request("GET", "/api/v1/shape?by=age")[0] == 400
 
 
 def test_delivered_mail_is_found(overview, shared, busy):
@@ -335,7 +335,7 @@ def test_nothing_from_elsewhere_and_no_complaints(page):
     assert page.said == []
     files = {"/" + u.split("#")[0].split("/", 3)[3] for u in page.asked if u.startswith("http") and "/api/" not in u}
     assert {"/", "/app.js", "/app.css"} < files
-    size = sum(len(Admin(WEB).request("GET", p)[1]) for p in files - {"/deliverability/chart.min.js"})
+    size = sum(len(Admin(WEB, token=TOKEN).request("GET", p)[1]) for p in files - {"/deliverability/chart.min.js"})
     assert size < 150_000  # our own files, even before compression
 
 
@@ -354,7 +354,7 @@ def test_a_dead_scheduler_is_not_good(overview, shared):
 def test_token_is_asked_for(page, shared, busy):
     shared.write_config({"admin": {"tokens": [{"name": "ann", "role": "viewer", "token": "a" * 24}]}})
     shared.processes["scheduler"].signal(1)
-    wait_until(lambda: Admin(WEB).request("GET", "/api/v1/status")[0] == 401, 30, "tokens are asked for")
+    wait_until(lambda: Admin(WEB, token=TOKEN).request("GET", "/api/v1/status")[0] == 401, 30, "the token is gone")
     page.go("about:blank")
     page.go(f"http://{WEB}/")
     page.wait("document.querySelector('#drawer[open] input[name=token]')")
@@ -364,4 +364,4 @@ def test_token_is_asked_for(page, shared, busy):
     page.wait("document.querySelectorAll('#destinations tbody tr').length >= 3")
     shared.write_config()
     shared.processes["scheduler"].signal(1)
-    wait_until(lambda: Admin(WEB).request("GET", "/api/v1/status")[0] == 200, 30, "no tokens any more")
+    wait_until(lambda: Admin(WEB, token=TOKEN).request("GET", "/api/v1/status")[0] == 200, 30, "the token is back")

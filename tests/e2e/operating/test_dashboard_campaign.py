@@ -8,6 +8,7 @@ import pathlib
 import pytest
 
 from harness import clock
+from harness.admin import TOKEN, TOKENS
 from harness.browser import Browser, chromium
 from harness.ports import free_port
 from harness.smtp import mail
@@ -41,7 +42,7 @@ class Page(Browser):
 
 @pytest.fixture
 def page():
-    browser = Page()
+    browser = Page(TOKEN)
     yield browser
     browser.close()
     assert [line for line in browser.said if "favicon" not in line] == []
@@ -52,7 +53,7 @@ def start_campaign(box):
     address = f"127.0.0.1:{free_port()}"
     box.start(
         config={
-            "admin": {"dashboard": address, "loopback": "operator"},
+            "admin": {"dashboard": address, "tokens": TOKENS},
             "events": {"enabled": True},
             "statistics": {"enabled": True},
             "sources": [{"name": "out1", "ipv4": "127.0.9.1", "warmup": {"start": str(clock.today())}}],

@@ -5,6 +5,7 @@ import os
 import pytest
 
 from harness import customer_account
+from harness.admin import TOKEN, TOKENS
 from harness.box import MX
 from harness.browser import Browser, chromium
 from harness.cli import Cli
@@ -16,7 +17,7 @@ from harness.wait import wait_until
 WEB = f"127.0.0.1:{free_port()}"
 URL = "https://hooks.example/<img/src=x>"
 LONG, MARKUP = "w" * 64, "<img/src=x>"
-CONFIG = {"admin": {"dashboard": WEB, "loopback": "admin"}, "events": {"enabled": True},
+CONFIG = {"admin": {"dashboard": WEB, "tokens": TOKENS}, "events": {"enabled": True},
           "tenants": [{"name": name, "rate": "5/s"} for name in (MARKUP, *(f"file{i}" for i in range(49)))]}
 
 pytestmark = [
@@ -58,7 +59,7 @@ class Page(Browser):
 
 @pytest.fixture
 def page():
-    p = Page()
+    p = Page(TOKEN)
     yield p
     p.close()
 

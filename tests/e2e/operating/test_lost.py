@@ -34,7 +34,7 @@ def test_admin_token(box):
     """Without its token nobody has access by it; with the file there again a reload is enough, and one without it changes nothing."""
     path = os.path.join(box.dir, "token")
     page = f"127.0.0.1:{free_port()}"
-    box.start(config={"separate_users": False, "admin": {"dashboard": page, "loopback": "admin", "tokens": TOKENS}})
+    box.start(config={"separate_users": False, "admin": {"dashboard": page, "tokens": TOKENS}})
     for r in ROLES:
         said, = box.log(r).wait("value_unreadable")
         assert (said["setting"], said["file"]) == ("admin.tokens[].token", path)
@@ -45,7 +45,7 @@ def test_admin_token(box):
     def access(**headers):
         return Admin(page).request("GET", "/api/v1/status", None, headers)[0]
 
-    assert access() == 401  # an entry that is lost still counts: this machine has no access without a token
+    assert access() == 401
     assert access(Authorization="Bearer ") == access(Authorization="Bearer (redacted)") == 401
     check = Cli(box).run("config", "check")
     assert check.returncode != 0 and "nobody has access with this token" in check.stdout + check.stderr

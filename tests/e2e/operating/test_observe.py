@@ -10,7 +10,7 @@ import socket
 import jsonschema
 import pytest
 
-from harness.admin import Admin, ApiError
+from harness.admin import TOKEN, TOKENS, Admin, ApiError
 from harness.box import SIGHUP, Background
 from harness.cli import Cli
 from harness.cluster import Cluster
@@ -19,7 +19,7 @@ from harness.smtp import mail
 from harness.wait import stays, wait_until
 
 WEB = f"127.0.0.1:{free_port()}"
-CONFIG = {"queue": {"retry": ["1h"], "delay_warning": "0s"}, "admin": {"dashboard": WEB, "loopback": "admin"},
+CONFIG = {"queue": {"retry": ["1h"], "delay_warning": "0s"}, "admin": {"dashboard": WEB, "tokens": TOKENS},
           "limits": [{"destination": "narrow.example", "connections": 3}]}
 
 
@@ -30,7 +30,7 @@ def cli(shared):
 
 @pytest.fixture(scope="module")
 def web(shared):
-    return Admin(WEB)
+    return Admin(WEB, token=TOKEN)
 
 
 def dest(box, name):
@@ -195,7 +195,7 @@ def test_events(shared, cli, fresh, web):
 def test_event_stream(shared, fresh):
     host, port = WEB.split(":")
     c = http.client.HTTPConnection(host, int(port), timeout=30)
-    c.request("GET", "/api/v1/events/stream")
+    c.request("GET", "/api/v1/events/stream", headers={"Authorization": "Bearer " + TOKEN})
     r = c.getresponse()
     assert r.status == 200 and r.headers["Content-Type"] == "text/event-stream"
     assert r.fp.readline()
@@ -214,7 +214,7 @@ def test_event_stream_ends_with_the_right_to_read(shared):
     """After a reload also who reads already needs a token that is still there."""
     host, port = WEB.split(":")
     c = http.client.HTTPConnection(host, int(port), timeout=30)
-    c.request("GET", "/api/v1/events/stream")
+    c.request("GET", "/api/v1/events/stream", headers={"Authorization": "Bearer " + TOKEN})
     r = c.getresponse()
     shared.write_config({"admin": {"tokens": [{"name": "ann", "role": "viewer", "token": "a" * 24}]}})
     shared.processes["scheduler"].signal(SIGHUP)
@@ -223,7 +223,7 @@ def test_event_stream_ends_with_the_right_to_read(shared):
     c.close()
     shared.write_config()
     shared.processes["scheduler"].signal(SIGHUP)
-    wait_until(lambda: Admin(WEB).request("GET", "/api/v1/status")[0] == 200, 30, "no token is needed again")
+    wait_until(lambda: Admin(WEB, token=TOKEN).request("GET", "/api/v1/status")[0] == 200, 30, "the token is back")
 
 
 def test_top(shared, cli):
@@ -327,8 +327,7 @@ def test_what_is_not_known_is_refused(shared):
 def test_other_sites_are_refused(web):
     status, body, headers = web.request("GET", "/")
     assert status == 200 and "default-src 'self'" in headers["Content-Security-Policy"]
-    for more in ({"Sec-Fetch-Site": "cross-site"}, {"Sec-Fetch-Site": "same-site"}, {"Origin": "http://evil.example"}, {"Host": "evil.example"},
-                 {"X-Forwarded-For": "192.0.2.1"}, {"Via": "1.1 proxy"}):
+    for more in ({"Sec-Fetch-Site": "cross-site"}, {"Sec-Fetch-Site": "same-site"}, {"Origin": "http://evil.example"}):
         for method, path in (("GET", "/api/v1/messages"), ("POST", "/api/v1/flush")):
             status, body, _ = web.request(method, path, "{}" if method == "POST" else None, {"Content-Type": "application/json", **more})
             assert status == 403, (more, status, body)
@@ -336,16 +335,6 @@ def test_other_sites_are_refused(web):
     status, _, _ = web.request("POST", "/api/v1/flush", "{}", {"Content-Type": "text/plain"})
     assert status == 415
     assert web.request("POST", "/api/v1/flush", "{}", {"Content-Type": "application/json", "Sec-Fetch-Site": "same-origin", "Origin": f"http://{WEB}"})[0] == 200
-
-
-def test_who_comes_from_this_machine_reads(shared, web):
-    """Local requests may only read, because a proxy may pass on remote ones without saying so."""
-    act = ("POST", "/api/v1/flush", "{}", {"Content-Type": "application/json"})
-    for loopback, reads, acts in ((None, 200, 403), ("nobody", 403, 403), ("admin", 200, 200)):
-        shared.write_config({"admin": {"loopback": loopback}})
-        shared.processes["scheduler"].signal(SIGHUP)
-        wait_until(lambda: (web.request("GET", "/api/v1/status")[0], web.request(*act)[0]) == (reads, acts), 30, f"loopback: {loopback}")
-        assert web.request("GET", "/metrics")[0] == 200 and shared.api.request(*act)[0] == 200
 
 
 def test_suspended_for_ever_is_said_otherwise(shared):
@@ -370,7 +359,7 @@ def test_tokens_and_roles(shared, web):
     listed = [{"name": role, "role": role, "token": token, "content": role == "viewer"} for role, token in tokens.items()]
     shared.write_config({"admin": {"tokens": listed}})
     shared.processes["scheduler"].signal(SIGHUP)
-    wait_until(lambda: web.request("GET", "/api/v1/status")[0] == 401, 30, "tokens are asked for")
+    wait_until(lambda: web.request("GET", "/api/v1/status")[0] == 401, 30, "the token is gone")
 
     def ask(role, method, path, body=None):
         headers = {"Authorization": "Bearer " + tokens.get(role, role), "Content-Type": "application/json"}
@@ -389,7 +378,7 @@ def test_tokens_and_roles(shared, web):
     assert r.returncode == 0, r
     shared.write_config()
     shared.processes["scheduler"].signal(SIGHUP)
-    wait_until(lambda: web.request("GET", "/api/v1/status")[0] == 200, 30, "no tokens any more")
+    wait_until(lambda: web.request("GET", "/api/v1/status")[0] == 200, 30, "the token is back")
 
 
 # ---- several nodes

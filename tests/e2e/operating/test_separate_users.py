@@ -3,7 +3,6 @@
 import contextlib
 import os
 import pathlib
-import re
 import signal
 import socket
 import subprocess
@@ -173,28 +172,6 @@ def test_a_role_cannot_describe_itself_as_another(full):
     wait_until(lambda: spoofed() == before + 2)
 
 
-def test_a_role_cannot_hide_by_hanging_up(box):
-    """The kernel no longer says whose a closed socket was."""
-    port = free_port()
-    box.start(config={"admin": {"dashboard": f"127.0.0.1:{port}", "loopback": "admin"}})
-
-    def asks(_):
-        with socket.create_connection(("127.0.0.1", port), 20) as s:
-            head = "POST /api/v1/flush HTTP/1.0\r\nHost: localhost\r\nContent-Type: application/json\r\n"
-            s.send(f"{head}Content-Length: 2\r\n\r\n{{}}".encode())
-        closed = re.compile(rf" 0100007F:{port:04X} 05 ")  # FIN_WAIT2
-        return wait_until(lambda: closed.search(pathlib.Path("/proc/net/tcp").read_text()))
-
-    scheduler = box.processes["scheduler"].pid
-    os.kill(scheduler, signal.SIGSTOP)
-    try:
-        assert box.roles()["ingress"].can(asks)
-    finally:
-        os.kill(scheduler, signal.SIGCONT)
-    (refusal,) = box.log("scheduler").wait("admin_refused")
-    assert (refusal["path"], refusal["why"]) == ("/api/v1/flush", "not allowed")
-
-
 def test_a_data_directory_that_all_users_may_enter(box):
     """As mkdir and chown leave it."""
     data = box.write_config()["data_dir"]
@@ -312,7 +289,8 @@ def test_under_the_supervisor(box):
     first = wait_until(roles, 60, run.log.tail)
     assert {name: user_of(box, r.pid) for name, r in first.items()} == {"scheduler": DAEMONS, **USERS}
     assert reach.rights(first["scheduler"].pid) & 0xE0 == 0
-    assert [name for name, r in first.items() if r.can(reach.lists_the_queue, port)] == ["scheduler"]
+    token = f"{box.config['data_dir']}/admin.token"
+    assert [name for name, r in first.items() if r.can(reach.lists_the_queue, (port, token))] == ["scheduler"]
     said = command(box, "doctor").stdout
     assert all(f"the {role} runs as {user}" in said for role, user in USERS.items()), said
 

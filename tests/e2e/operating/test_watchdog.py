@@ -1,6 +1,7 @@
 """Mail that does not move for a minute is reported everywhere; mail that waits for a reason is not."""
 import pytest
 
+from harness.admin import TOKEN, TOKENS
 from harness.browser import Browser, chromium
 from harness.cli import Cli
 from harness.ports import free_port
@@ -10,7 +11,7 @@ from harness.wait import stays, wait_until
 WEB = f"127.0.0.1:{free_port()}"
 CONFIG = {
     "queue": {"shards": 1, "retry": ["1h"]},
-    "admin": {"dashboard": WEB, "loopback": "admin"},
+    "admin": {"dashboard": WEB, "tokens": TOKENS},
     "limits": [{"destination": "rated.example", "rate": "1/h"}],
     "replies": [
         {
@@ -62,7 +63,7 @@ def test_stuck_mail_is_reported(box):
     assert "PROBLEM: scheduler" in cli.ok("status")
     assert "runbooks.md#mail-is-stuck" in cli.run("doctor").stdout
     if chromium() is not None:
-        page = Browser()
+        page = Browser(TOKEN)
         try:
             page.go(f"http://{WEB}/#/")
             page.wait("document.querySelector('#problem-list').textContent.includes('dest.example')")

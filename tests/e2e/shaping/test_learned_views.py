@@ -7,7 +7,7 @@ import time
 import jsonschema
 import pytest
 
-from harness.admin import Metrics
+from harness.admin import TOKEN, Metrics
 from harness.browser import Browser, chromium
 from harness.cli import Cli
 from harness.cluster import Cluster
@@ -60,7 +60,7 @@ def total(c, path, name, **labels):
 
 
 def look_at_pages(address):
-    page = Browser()
+    page = Browser(TOKEN)
     try:
         page.size(1280, 900)
         page.go(f"http://{address}/#/deliverability?provider=big")
