@@ -144,6 +144,9 @@ struct mail_envelope {
     struct mail_sender_data data;
     uint32_t lifetime_s; /* the sender's; it can only shorten that of the queue. 0: none */
     bool requeued;       /* its recipients replace earlier ones, which have been billed */
+    bool by_credential;  /* submitted by SMTP with a tenant's credential */
+    bool unverified;     /* its sender may be forged, and so gets no DSN */
+    bool sole_notice;    /* a bounce for a sender who reads no events: if it fails, the postmaster is told */
     struct mail_group *groups;
     size_t n_groups;
 };

@@ -93,6 +93,9 @@ void pr_wire_envelope_encode(const struct mail_envelope *e, struct pr_buf *out)
     p.lifetime_s = e->lifetime_s;
     p.subject = pb_from(e->subject);
     p.requeued = e->requeued;
+    p.by_credential = e->by_credential;
+    p.unverified = e->unverified;
+    p.sole_notice = e->sole_notice;
     Postrider__Timing timing = POSTRIDER__TIMING__INIT;
     if (pr_mail_is_timed(&e->timing) || e->timing.priority != 0 || e->lifetime_s != 0 || e->imported.at.ms != 0) { /* see pr_wire_envelope_may_be_timed */
         put_timing(&e->timing, &timing);
@@ -153,6 +156,9 @@ int pr_wire_envelope_decode(struct pr_slice in, struct pr_arena *arena, struct m
         .lifetime_s = p->lifetime_s,
         .subject = pb_slice(p->subject),
         .requeued = p->requeued,
+        .by_credential = p->by_credential,
+        .unverified = p->unverified,
+        .sole_notice = p->sole_notice,
     };
     return p->timing == NULL || (get_timing(p->timing, &ret->timing) && get_imported(p->timing, &ret->imported)) ? 0 : PR_EPARSE;
 }

@@ -67,6 +67,11 @@ bool pr_mail_dsn_wanted(const struct mail_rcpt *r, enum mail_dsn_kind kind)
     return (r->notify & MAIL_NOTIFY_NEVER) == 0 && (r->notify & kinds[kind].notify) != 0;
 }
 
+bool pr_mail_relies_on_bounces(const struct mail_envelope *e)
+{
+    return e->class_ != MAIL_CLASS_BULK && !e->by_credential && !pr_slice_starts(e->protocol, PR_SLICE_LIT("HTTP"));
+}
+
 /* Folding makes a text longer by less than a fifth. */
 static size_t folded(size_t len) { return len + len / 5; }
 
@@ -182,10 +187,13 @@ static void add_postmaster_intro(struct pr_buf *out, const struct mail_dsn *d, b
         add_fixed(out, "delivered to the recipients listed below, and cannot be returned.");
         return;
     }
-    add_fixed(out, "This is the postmaster's copy of a report to");
+    add_fixed(out, d->original->unverified ? "You get this report instead of the sender,"
+                                           : "This is the postmaster's copy of a report to");
     pr_buf_char(out, '<');
     add_address(out, d->original->sender, utf8);
     pr_buf_str(out, ">.\r\n");
+    if (d->original->unverified)
+        add_fixed(out, "That address may be forged: the client was not trusted, and did not pass SPF.");
 }
 
 static bool has_own_intro(const struct mail_dsn *d) { return d->postmaster.len == 0 && d->text != NULL && d->text->text.len > 0; }

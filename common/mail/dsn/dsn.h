@@ -53,6 +53,9 @@ struct mail_dsn {
 /* Does this recipient want a report of this kind? The caller passes only such recipients. No report is sent to the null
  * sender. */
 bool pr_mail_dsn_wanted(const struct mail_rcpt *r, enum mail_dsn_kind kind);
+/* Is a bounce all that this sender notices? Programs with a token or credential read events, and a mailing would get a
+ * bounce for each reader who has left. */
+bool pr_mail_relies_on_bounces(const struct mail_envelope *e);
 /* How many recipients fit in one report. *room begins as pr_mail_dsn_room(size of the original), and each recipient uses
  * part of it; false: no room for the next one. The first one always fits. If a report has many recipients, long texts
  * from remotes are shortened, so that it never exceeds MAIL_DSN_MAX. */

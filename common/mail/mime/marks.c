@@ -22,10 +22,18 @@ void pr_mail_mark_fields_add(struct mail_mark_fields *f, enum mail_mark mark, st
     f->list[f->n++].mark = mark;
 }
 
+static bool is_named(const struct mail_mark_fields *f, size_t i, struct pr_slice name)
+{
+    struct pr_slice listed = f->list[i].name;
+    if (f->list[i].mark == MAIL_FIELD_HOSTED && listed.ptr[listed.len - 1] == '*')
+        return pr_slice_istarts(name, pr_slice_head(listed, listed.len - 1));
+    return pr_slice_ieq(listed, name);
+}
+
 size_t pr_mail_mark_field(const struct mail_mark_fields *f, struct pr_slice name)
 {
     for (size_t i = 0; name.len > 0 && pr_mail_mark_field_may(f, name.ptr[0]) && i < f->n; i++)
-        if (pr_slice_ieq(f->list[i].name, name))
+        if (is_named(f, i, name))
             return i;
     return SIZE_MAX;
 }

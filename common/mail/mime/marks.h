@@ -61,7 +61,7 @@ struct mail_mark_fields {
         enum mail_mark mark;
     } list[MAIL_MARK_FIELDS_MAX + MAIL_HOSTED_FIELDS_MAX];
 };
-/* Those that do not fit are ignored. */
+/* Those that do not fit are ignored. The name of a hosted service's field may end with *, for any ending. */
 void pr_mail_mark_fields_add(struct mail_mark_fields *f, enum mail_mark mark, struct pr_slice name);
 /* Index in the list, whatever the case of the letters; SIZE_MAX: not in it. f may be NULL. */
 size_t pr_mail_mark_field(const struct mail_mark_fields *f, struct pr_slice name);

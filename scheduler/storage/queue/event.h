@@ -19,6 +19,8 @@ struct event {
      * data and signers. */
     const struct mail_envelope *envelope;
     struct pr_slice recipient, orcpt;
+    struct pr_slice owner; /* as in mail_rcpt; empty for one that was heard */
+    unsigned notify;       /* likewise */
     struct pr_slice way; /* the routing key of its group; empty for one that was heard */
     uint16_t code; /* of the reply; 0: there was none */
     struct pr_slice enhanced, diagnostic, remote;

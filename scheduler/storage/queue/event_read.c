@@ -123,6 +123,8 @@ static int read_item(struct pr_slice *in, const struct mail_group *group, struct
     e->index = index;
     e->recipient = to->address;
     e->orcpt = to->orcpt;
+    e->owner = to->owner;
+    e->notify = to->notify;
     e->way = group->domain;
     e->reason = pr_slice(NULL, 0);
     if (e->kind == MAIL_EVENT_DELETED) {
