@@ -28,6 +28,7 @@ struct broker {
     const struct pr_daemon_ops *ops;
     const char *config_path;
     pthread_mutex_t loading;
+    struct pr_config *first, *latest; /* under that lock; latest is NULL after a load that has failed */
     sem_t free_tasks;
     struct pr_grants grants;
 };
@@ -48,26 +49,38 @@ static int refuse(int error)
     return -1;
 }
 
+/* A reload changes no directory, so those of the start count. */
+static int prepare_files(const struct broker *b)
+{
+    if (b->first == NULL || b->latest == NULL)
+        return refuse(EINVAL);
+    (void)!pr_joined_recover(b->first);
+    (void)!pr_joined_mirror(b->first);
+    if (b->ops->prepare_files != NULL)
+        b->ops->prepare_files(b->latest);
+    return 0;
+}
+
+/* Only the first load writes anything, because the daemon may refuse a later one. */
 static int load(struct broker *b)
 {
     struct pr_config *c = NULL;
-    if (pr_grants_load(&b->grants, b->config_path, &c) != 0)
-        return refuse(EINVAL);
-    bool wanted = c->separate_users;
-    if (wanted && pr_daemon_make_directory(c->data_dir) == 0 && pr_daemon_make_directory(c->runtime_dir) == 0) {
-        (void)!pr_joined_recover(c);
-        (void)!pr_joined_mirror(c);
-        if (b->ops->prepare_files != NULL)
-            b->ops->prepare_files(c);
-    }
-    pr_config_unref(c);
-    return wanted ? 0 : refuse(ENOTSUP);
+    const int rc = pr_grants_load(&b->grants, b->config_path, &c);
+    pr_config_unref(b->latest);
+    b->latest = rc == 0 ? c : NULL;
+    if (rc != 0 || !c->separate_users)
+        return refuse(rc != 0 ? EINVAL : ENOTSUP);
+    if (b->first != NULL)
+        return 0;
+    b->first = pr_config_ref(c);
+    const bool made = pr_daemon_make_directory(c->data_dir) == 0 && pr_daemon_make_directory(c->runtime_dir) == 0;
+    return made ? prepare_files(b) : 0;
 }
 
-static int load_in_turn(struct broker *b)
+static int in_turn(struct broker *b, enum pr_broker_op op)
 {
     pthread_mutex_lock(&b->loading);
-    int rc = load(b), error = errno;
+    int rc = op == PR_BROKER_LOAD ? load(b) : prepare_files(b), error = errno;
     pthread_mutex_unlock(&b->loading);
     return rc == 0 ? 0 : refuse(error);
 }
@@ -161,8 +174,8 @@ static int carry_out(struct task *t, const struct pr_broker_request *r)
     const char *path = r->path;
     enum pr_grant grant = pr_grants_find(&t->broker->grants, path);
     bool is_socket = grant == PR_GRANT_SOCKET || grant == PR_GRANT_PUBLIC_SOCKET;
-    if (r->op == PR_BROKER_LOAD)
-        return load_in_turn(t->broker);
+    if (r->op == PR_BROKER_LOAD || r->op == PR_BROKER_RELOADED)
+        return in_turn(t->broker, r->op);
     if (r->op == PR_BROKER_KNOWS && grant != PR_GRANT_NONE)
         return 0;
     if (r->op == PR_BROKER_OPEN && grant != PR_GRANT_NONE && !is_socket)

@@ -112,17 +112,19 @@ def test_log_level_changes(box):
     wait_until(lambda: [r for r in box.log("ingress").records() if r["level"] == "debug"], 10, "debug lines")
 
 
-@pytest.mark.one_user("these files name no data_dir, and a broker would make the default one on this machine")
 def test_bad_configuration_changes_nothing(box):
     box.start()
     good = open(box.config_path, encoding="utf-8").read()
-    for bad in ("ingress: {limits: {message_size: lots}}\n", "no_such_key: 1\n", "a: [\n", "hostname: \x01\n"):
+    elsewhere = f"data_dir: {box.dir}/other/data\nruntime_dir: {box.dir}/other/run\nsendmail: {{spool: {box.dir}/spool}}\n"
+    too_large = "ingress: {limits: {message_size: lots}}\n"
+    for bad in (elsewhere + too_large, too_large, "no_such_key: 1\n", "a: [\n", "hostname: \x01\n"):
         failed = {r: reloads(box, r, "failed") for r in ROLES}
         with open(box.config_path, "w", encoding="utf-8") as f:
             f.write(bad)
         hup(box)
         for r in ROLES:
             wait_until(lambda: reloads(box, r, "failed") == failed[r] + 1, 20, f"{r} refused {bad!r}")
+        assert not {"other", "spool"} & set(os.listdir(box.dir))
     with open(box.config_path, "w", encoding="utf-8") as f:
         f.write(good)
     hup(box)
