@@ -150,6 +150,9 @@ const struct cli_command cli_commands[] = {
      "retry deferred mail and suspended destinations now (postqueue -f, -s)",
      "A suspended destination is probed with a single message first. Without DESTINATION, all destinations are flushed. With\n"
      "--campaign or --tenant, only that mail is retried, and DESTINATION must be a domain.\n"},
+    {"queue", "init", "", 0, 0, NULL, CLI_QUEUE, cli_cmd_queue_init, "let a machine that has lost its queue start with an empty one",
+     "A machine that has had a queue waits for it, because its disk may only be unmounted. An empty queue knows no waiting\n"
+     "mail, unsubscribes or tenants, so use `restore` if you have a backup. Exit code 4: data_dir has a queue.\n"},
     {"msg", "find", "[ADDRESS]", 0, 1, TAKES(LISTING, CLI_SORT_BY, CLI_RECIPIENT, CLI_DOMAIN, CLI_SENDER,
      CLI_MESSAGE_ID, CLI_TENANT, CLI_CAMPAIGN, CLI_SINCE, CLI_UNTIL, CLI_OUTCOME), CLI_QUEUE, cli_cmd_msg_find,
      "search queued and delivered mail by address, Message-ID or campaign",
@@ -501,8 +504,9 @@ const struct cli_command cli_commands[] = {
      "fail, lack a master key, or have a gap in its journal.\n"},
     {"backup", "undo", "", 0, 0, TAKES(WISHES, CLI_SINCE, CLI_TENANT, CLI_CAMPAIGN), CLI_BACKUP, cli_cmd_backup_undo,
      "bring back mail, customers and suppressions that were deleted",
-     "It adds to the running queue what was deleted or bounced after --since, and changes nothing else. Repeating it sends\n"
-     "nothing twice. After --dry-run, `backup lost` lists the mail that cannot come back.\n"},
+     "It adds to the running queue what was deleted or bounced after --since, and changes nothing else. The mail is on\n"
+     "hold until `msg release`. Repeating the command brings nothing back twice.\n"
+     "After --dry-run, `backup lost` lists the mail that cannot come back.\n"},
     {"backup", "repair", "", 0, 0, TAKES(CLI_REASON), CLI_BACKUP, cli_cmd_backup_repair,
      "apply the journal to a queue that was reverted to a snapshot",
      "The running queue keeps its mail, except what the journal shows as finished. A new backup follows. Delivery stays\n"
@@ -527,6 +531,7 @@ const struct cli_command cli_commands[] = {
      CLI_BACKUP, cli_cmd_restore, "start a new cluster from a backup in backup.to, or from DIR",
      "The daemons must be stopped, and data_dir must not contain a queue (exit code 4 if it does). This node becomes the\n"
      "only member. The others start empty, and come by `join` or `member add`; nodes of the old cluster cannot join.\n"
+     "Delivery, webhooks and event consumers are paused until `dest resume '*'`.\n"
      "If the old cluster had spread its shards, no node needs room for all: run the command with --together on every node,\n"
      "with the same backup, cluster.nodes and NAME. Never reuse a NAME, even for one node that lost its disk.\n"
      "With --until, later deliveries, suppressions, erasures and revoked credentials still count.\n"

@@ -166,3 +166,31 @@ int sched_closed_files_tidy(const struct closed_files *c, int dir, const _Atomic
     *ret_more = plain > 1;
     return rc;
 }
+
+static uint64_t bytes_of(int dir, const char *name)
+{
+    struct pr_buf packed = {0};
+    struct stat st;
+    pr_buf_printf(&packed, "%s.gz", name);
+    bool found = fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0 ||
+                 fstatat(dir, pr_buf_cstr(&packed), &st, AT_SYMLINK_NOFOLLOW) == 0;
+    pr_buf_fini(&packed);
+    return found ? (uint64_t)st.st_blocks * S_BLKSIZE : 0;
+}
+
+bool sched_closed_files_yield(const struct closed_files *c, int dir, uint64_t needed, uint64_t wanted)
+{
+    struct names l = {.n = 0};
+    uint64_t total = 0, freed = 0;
+    (void)list(c, dir, &l);
+    for (size_t i = 0; i < l.n && total < needed; i++)
+        total += bytes_of(dir, l.items[i]);
+    for (size_t i = 0; i < l.n; i++) {
+        uint64_t bytes = total >= needed && freed < wanted ? bytes_of(dir, l.items[i]) : 0;
+        if (bytes > 0 && delete_file(dir, l.items[i]) == 0)
+            freed += bytes;
+        pr_free(l.items[i]);
+    }
+    pr_free(l.items);
+    return freed > 0;
+}

@@ -18,5 +18,7 @@ struct closed_files {
 PR_MUST_USE int sched_closed_files_add(struct closed_files *c, int dir, const char *current, uint64_t written_ms);
 /* Deletes the oldest beyond `keep`, and compresses one file. *ret_more: another one waits for that. ECANCELED: interrupted. */
 PR_MUST_USE int sched_closed_files_tidy(const struct closed_files *c, int dir, const _Atomic bool *interrupt, bool *ret_more);
+/* Deletes the oldest until they have freed `wanted` bytes. False: all together have less than `needed`, and stay. */
+bool sched_closed_files_yield(const struct closed_files *c, int dir, uint64_t needed, uint64_t wanted);
 
 #endif

@@ -6,9 +6,11 @@
 #include "common/base/assert.h"
 #include "common/conf/consumers.h"
 #include "common/conf/parse/lost.h"
+#include "common/net/problems.h"
 #include "common/sys/clock.h"
 #include "scheduler/events/batch.h"
 #include "scheduler/events/led_logs.h"
+#include "scheduler/shard/stale/pause.h"
 
 enum {
     LOOK_MS = 250, /* at leadership, position and files */
@@ -21,6 +23,7 @@ enum {
     TIMEOUTS = 2,     /* of one batch; after the next it counts as too large */
     GROW_AFTER = 100, /* good batches, after one was too large */
     IDLE_MS = 10000,  /* then the memory of the batch is given back */
+    DELETED_MS = 24 * 3600 * 1000,
 };
 
 struct consumer {
@@ -313,6 +316,10 @@ static void note_outcome(struct run *r, int rc, struct outlet_failure *f)
 {
     const struct pr_conf_consumer *conf = r->k->conf;
     bool webhook = conf->type == PR_CONSUMER_WEBHOOK, too_slow = webhook && rc == PR_ETIMEOUT && r->failures >= TIMEOUTS;
+    if (f->deleted)
+        pr_problem(r->k->node.log, PR_PROBLEM_EVENTS_DROPPED, pr_buf_slice(&r->k->target), DELETED_MS,
+                   "The consumer %s has deleted its oldest files, because the queue's disk is nearly full. Move its "
+                   "files elsewhere, or enlarge the disk.", conf->name);
     if (rc == 0) {
         pass_batch(r);
     } else if (webhook && rc == PR_EDENIED && conf->webhook.format == CUST_FORMAT_MAILGUN && r->successes > 0) {
@@ -337,6 +344,8 @@ static uint64_t read_batch(void *data)
 {
     struct run *r = data;
     settle(r, false);
+    if (r->running && sched_stale_is_paused(r->k->node.shards, r->k->follower.config))
+        r->next_batch = pr_mono_add(pr_clock_now().mono, LOOK_MS);
     r->due = r->running && pr_clock_now().mono.ms >= r->next_batch.ms;
     if (r->due && r->batch.out.n == 0)
         fill(r);
@@ -513,7 +522,8 @@ bool sched_consumer_keep(struct consumer *k, struct pr_config *config, const str
     pr_conf_consumer_settings(k->conf, &was);
     pr_conf_consumer_settings(conf, &is);
     bool keep = k->follower.running && pr_slice_eq(pr_buf_slice(&was), pr_buf_slice(&is)) && pr_config_lacks(k->config, k->conf) == pr_config_lacks(config, conf) &&
-                k->config->queue.free_space_low == config->queue.free_space_low;
+                k->config->queue.free_space_low == config->queue.free_space_low &&
+                k->config->events.yield_to_mail == config->events.yield_to_mail;
     pr_buf_wipe(&was);
     pr_buf_wipe(&is);
     return keep && sched_follower_tend(&k->follower, config, true);

@@ -28,6 +28,7 @@ struct outlet_setup {
 struct outlet_failure {
     struct pr_buf why; /* without secrets */
     uint64_t wait_ms;  /* what the far end has asked for; 0: nothing */
+    bool deleted;      /* also without a failure: earlier events were deleted to make room */
 };
 
 struct outlet_ops {

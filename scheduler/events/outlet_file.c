@@ -26,7 +26,7 @@ struct files {
     struct pr_slice header;
     struct closed_files closed;
     bool repaired, untidy;
-    pr_mono next_look;
+    pr_mono next_look, next_yield;
 };
 
 /* What is open during one call. */
@@ -136,14 +136,28 @@ static int rotate(struct files *f, struct held *h)
     return sched_closed_files_add(&f->closed, h->dir, pr_buf_cstr(&f->name), h->written_ms);
 }
 
-/* Files must not take the room without which the queue refuses mail. */
-static bool crowds_queue(const struct files *f, int dir)
+/* Files must not take the room without which the queue refuses mail. Returns how much of that is missing. */
+static uint64_t queue_lacks(const struct files *f, int dir)
 {
     struct stat ours, queue;
     struct statvfs v;
-    uint64_t low = f->s.config->queue.free_space_low;
-    return fstat(dir, &ours) == 0 && stat(f->s.config->data_dir, &queue) == 0 && ours.st_dev == queue.st_dev && fstatvfs(dir, &v) == 0 &&
-           (uint64_t)v.f_bavail * v.f_frsize < low + low / 2;
+    uint64_t low = f->s.config->queue.free_space_low, room = low + low / 2;
+    if (fstat(dir, &ours) != 0 || stat(f->s.config->data_dir, &queue) != 0 || ours.st_dev != queue.st_dev ||
+        fstatvfs(dir, &v) != 0)
+        return 0;
+    return room - PR_MIN(room, (uint64_t)v.f_bavail * v.f_frsize);
+}
+
+/* Some file systems show freed space late, so the next deletion waits. */
+static bool make_room(struct files *f, int dir)
+{
+    const pr_mono now = pr_clock_now().mono;
+    const uint64_t lacks = queue_lacks(f, dir), spare = f->s.config->queue.free_space_low / 16;
+    if (lacks == 0 || !f->s.config->events.yield_to_mail || now.ms < f->next_yield.ms ||
+        !sched_closed_files_yield(&f->closed, dir, lacks, lacks + spare))
+        return false;
+    f->next_yield = pr_mono_add(now, AFTER_FAILURE_MS);
+    return true;
 }
 
 /* Rotation compares the file's time with our clock, but a file server would set it by its own. */
@@ -180,7 +194,8 @@ static int send_batch(void *outlet, const struct outlet_batch *b, struct outlet_
     struct files *f = outlet;
     struct held h = {.dir = -1, .lock = -1, .file = -1};
     int rc = wait_to_hold(f, &h);
-    if (rc == 0 && crowds_queue(f, h.dir)) {
+    reterr->deleted = rc == 0 && make_room(f, h.dir);
+    if (rc == 0 && queue_lacks(f, h.dir) > 0) {
         release(&h);
         pr_buf_printf(&reterr->why, "the queue needs the room that is left on the volume of %s: free some", pr_buf_cstr(&f->directory));
         return PR_ENOSPC;

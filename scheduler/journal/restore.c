@@ -8,7 +8,7 @@
 #include "common/wire/cluster.h"
 #include "scheduler/events/event_json.h"
 #include "scheduler/journal/stored.h"
-#include "scheduler/state/suspension.h"
+#include "scheduler/shard/stale/pause.h"
 #include "scheduler/storage/queue/erasure_rows.h"
 #include "scheduler/storage/store/kv_rocks.h"
 
@@ -259,17 +259,13 @@ static int add_row(const struct pr_row *row, struct pr_arena *arena, struct cmd_
 }
 
 /* Each shard has it from the start, as a copy, so that it ends with the original (shard_copies.c). */
-int sched_journal_pause(struct stage *state, uint32_t shard, uint64_t now_ms, struct cmd_batch *batch)
+int sched_journal_pause(struct stage *state, uint32_t shard, bool drill, struct cmd_batch *batch)
 {
     struct pr_arena arena = {0};
-    struct suspension x = {.name = PR_SLICE_LIT("*"),
-                           .since_ms = now_ms,
-                           .until_ms = UINT64_MAX,
-                           .by = PR_SLICE_LIT("restore"),
-                           .reason = PR_SLICE_LIT("restored from a backup")};
+    struct suspension x = sched_stale_suspension(drill ? STALE_DRILL : STALE_RESTORED, "restored from a backup");
     struct suspension earlier = x;
     if (sched_suspension_read(state, &earlier, &arena) == 0 && earlier.until_ms == UINT64_MAX)
-        x = earlier; /* the operator should see why it was suspended */
+        x.reason = earlier.reason; /* the operator should see why it was suspended */
     const struct pr_row row = sched_suspension_row(&x, false, &arena);
     int rc = add_row(&row, &arena, batch);
     if (rc == 0 && shard != 0)

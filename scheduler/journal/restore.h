@@ -39,6 +39,6 @@ PR_MUST_USE int sched_journal_read_erasures(struct journal_restore *r, struct st
 bool sched_journal_restore_report(const struct journal_restore *r, struct pr_buf *out);
 
 /* Adds commands for the first entry of each restored shard, which suspend all delivery. */
-PR_MUST_USE int sched_journal_pause(struct stage *state, uint32_t shard, uint64_t now_ms, struct cmd_batch *batch);
+PR_MUST_USE int sched_journal_pause(struct stage *state, uint32_t shard, bool drill, struct cmd_batch *batch);
 
 #endif

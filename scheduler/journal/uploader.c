@@ -13,9 +13,9 @@
 #include "scheduler/events/follower.h"
 #include "scheduler/journal/repair.h"
 #include "scheduler/journal/timeline.h"
+#include "scheduler/shard/stale/pause.h"
 #include "scheduler/shard/writes.h"
 #include "scheduler/state/keyring.h"
-#include "scheduler/state/suspension.h"
 
 #define SUBJECT PR_SLICE_LIT("backup.to")
 
@@ -99,16 +99,10 @@ static void set_error(struct uploader *u, const char *text)
 
 static void pause_delivery(struct uploader *u, struct round *r)
 {
-    const struct suspension all = {.name = PR_SLICE_LIT("*"),
-                                   .since_ms = pr_clock_now().wall.ms,
-                                   .until_ms = UINT64_MAX,
-                                   .by = SUBJECT,
-                                   .reason = PR_SLICE_LIT("replaced, reverted or cloned")};
-    const struct pr_row row = sched_suspension_row(&all, false, &r->arena);
     if (r->last || !sched_follower_enter(&u->follower))
         return;
     u->must_pause = true;
-    if (sched_write_row(u->node.writes, 0, &row, COMMIT_MS) == 0 &&
+    if (sched_stale_pause(u->node.writes, 1, STALE_BY_STORAGE, "replaced, reverted or cloned", COMMIT_MS) == 0 &&
         sched_write_row(u->node.writes, 0, &r->fence, COMMIT_MS) == 0)
         u->must_pause = false;
     sched_follower_leave(&u->follower);
@@ -175,12 +169,26 @@ static bool is_replaced(struct uploader *u)
     return rc == 0 && pr_lineage_is_replaced(&lineage, u->cluster_id);
 }
 
+/* Pods that have all lost their volumes can tell only from the storage that there has been a queue. */
+static void pause_new_queue(struct uploader *u)
+{
+    if (!sched_follower_enter(&u->follower))
+        return;
+    const struct replicas *shards = u->node.shards;
+    if (shards->founded && !shards->cleared)
+        u->must_pause = sched_stale_pause(u->node.writes, shards->homes, STALE_BY_STORAGE,
+                                          "started empty, but the backups are those of another queue", COMMIT_MS) != 0;
+    sched_follower_leave(&u->follower);
+}
+
 static int compare_all(struct uploader *u, struct round *r)
 {
     struct stored_head head;
     int rc = open_storage(u, &r->error);
     if (rc == PR_ECONFLICT && r->owned && is_replaced(u))
         r->fence.fence.cause = STANDING_REPLACED;
+    if (rc == PR_ECONFLICT && !r->owned && !r->last)
+        pause_new_queue(u);
     for (uint32_t i = 0; rc == 0 && r->fence.fence.cause == STANDING_GOOD && i < WIRE_SHARDS_MAX; i++)
         if (pr_bits_has(&r->shards, i) &&
             (rc = sched_stored_head(u->storage, u->cluster_id, i, &head, &r->error)) == 0 &&

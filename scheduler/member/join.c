@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/conf/last_queue.h"
 #include "common/sys/clock.h"
 #include "common/wire/version.h"
 #include "scheduler/member/access.h"
@@ -121,6 +122,15 @@ static bool may_be_first(struct join *j)
     return j->config->cluster.joined == 0 && (!self_node(j)->unlisted || (j->seeds_are_new && !knows_cluster));
 }
 
+/* After an outage, all founders may start before their disks are mounted. */
+static bool has_had_queue(const struct join *j)
+{
+    struct pr_arena arena = {0};
+    const bool had = pr_last_queue_load(j->config, &arena).data_dir != NULL;
+    pr_arena_fini(&arena);
+    return had;
+}
+
 static void try_to_found(struct join *j, pr_mono now)
 {
     const char *who, *self = self_node(j)->name;
@@ -130,6 +140,9 @@ static void try_to_found(struct join *j, pr_mono now)
     const char *why = sched_founders_missing(&j->others, j->config, self, now, &who);
     if (why != NULL)
         tell(j, now, why, who);
+    else if (rank == 0 && has_had_queue(j))
+        tell(j, now, "its queue is missing: mount the disks, restore a backup, or start empty with `postrider queue init`",
+             self);
     else if (rank == 0)
         found(j);
 }

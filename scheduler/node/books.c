@@ -3,6 +3,7 @@
 #include "scheduler/api/api.h"
 #include "scheduler/api/limit_rows.h"
 #include "scheduler/reputation/reputation.h"
+#include "scheduler/shard/stale/pause.h"
 #include "scheduler/state/silence_book.h"
 #include "scheduler/state/stop_book.h"
 
@@ -26,6 +27,10 @@ static void tell_of_pause(struct node *n, const struct pr_config *c)
         anywhere = PR_SLICE_LIT("*");
     if (!(all || sources) || !sched_api_holds(n, 0))
         pr_problem_end(n->log, PR_PROBLEM_DELIVERY_PAUSED, subject);
+    else if (all && sched_stale_cause(&n->replicas) != STALE_NONE)
+        pr_problem(n->log, PR_PROBLEM_DELIVERY_PAUSED, subject, 0,
+                   "Delivery, webhooks and event consumers are paused, because this queue may be out of date: see "
+                   "`postrider suspensions`. To end that, run `postrider dest resume '*'`.");
     else if (all)
         pr_problem(n->log, PR_PROBLEM_DELIVERY_PAUSED, subject, 0,
                    "Delivery is paused, and new mail waits. To end that, run `postrider dest resume '%.*s'`.",

@@ -4,8 +4,10 @@
  *    a cluster), everything but the shards starts, and it waits: join.h. 3. With a place the shards start; their first
  *    voters come from the founding record. */
 #include <string.h>
+#include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/conf/last_queue.h"
 #include "common/conf/shares.h"
 #include "common/net/bus/bus_roster.h"
 #include "common/sys/clock.h"
@@ -18,6 +20,8 @@
 #include "scheduler/node/reporter.h"
 #include "scheduler/node/lease_watch.h"
 #include "scheduler/shard/limits/shard_stand_in.h"
+#include "scheduler/shard/stale/pause.h"
+#include "scheduler/shard/stale/stamp.h"
 #include "scheduler/state/leases.h"
 #include "scheduler/storage/store/kv_rocks.h"
 #include "scheduler/reputation/reputation.h"
@@ -102,6 +106,23 @@ static int check_place(struct node *n)
     return save(n);
 }
 
+/* The lock file is removed, because a restore needs an empty place. */
+static int refuse_missing_queue(struct node *n)
+{
+    struct pr_arena arena = {0};
+    const char *last = pr_last_queue_load(n->config, &arena).data_dir;
+    if (last != NULL) {
+        pr_error(n->log, "queue_missing",
+                 PR_S("error", pr_arena_printf(&arena, "%s has no queue, but this machine has had one in %s. Mount its "
+                                                       "disk, or restore a backup. To start with an empty queue, run "
+                                                       "`postrider queue init`", n->config->data_dir, last)));
+        (void)unlink(pr_arena_printf(&arena, "%s/scheduler.lock", n->dir));
+        (void)rmdir(n->dir);
+    }
+    pr_arena_fini(&arena);
+    return last == NULL ? 0 : PR_ENOTFOUND;
+}
+
 static int know_myself(struct node *n)
 {
     struct pr_buf error = {0};
@@ -115,6 +136,8 @@ static int know_myself(struct node *n)
         return me->id == 0 ? 0 : check_place(n);
     if (rc != PR_ENOTFOUND)
         return rc;
+    if (!clustered(n) && on_disk == 0)
+        PR_TRY(refuse_missing_queue(n));
     me->incarnation = pr_random_seed() | 1;
     /* Shards without an identity were made by an earlier version without a cluster. */
     if (!clustered(n) || on_disk > 0)
@@ -144,6 +167,19 @@ static void on_peer_frame(void *data, struct pr_peer_frame *frame)
 
 /* ---- shards ---- */
 
+/* A cluster's members and the backups' storage notice an older queue by themselves, and can repair it. */
+static int pause_older_queue(struct node *n, uint32_t shards)
+{
+    enum { PAUSE_MS = 60000 };
+    if (clustered(n) || n->config->backup.to != NULL || !sched_stamp_is_older(n->config, n->dir))
+        return 0;
+    int rc = sched_stale_pause(n->writes, shards, STALE_BY_STAMP, "older than the queue that last ran here", PAUSE_MS);
+    if (rc != 0)
+        pr_error(n->log, "queue_not_paused", PR_S("error", pr_strerror(rc)),
+                 PR_S("hint", "it is older than the queue that last ran here: use `postrider restore` on a copy of it"));
+    return rc;
+}
+
 int sched_node_group_serve(struct node *n)
 {
     if (n->keeper == NULL)
@@ -166,9 +202,12 @@ int sched_node_group_serve(struct node *n)
     sched_node_writes_start(n);
     PR_TRY(sched_keeper_open(n->keeper));
     if (!n->identity.started) {
+        n->replicas.founded = !n->identity.added;
         n->identity.started = true;
         PR_TRY(save(n));
     }
+    PR_TRY(pause_older_queue(n, shards));
+    sched_stamp_machine(n->config, n->dir, n->log);
     n->replicas.homes = shards;
     n->replicas.end = pr_wire_shards_end(&record->c);
     sched_node_books_update(n); /* before any mail can leave */
@@ -337,6 +376,8 @@ void sched_node_group_stop(struct node *n)
 
 void sched_node_group_free(struct node *n)
 {
+    if (n->replicas.homes > 0)
+        sched_stamp_machine(n->config, n->dir, n->log);
     if (n->peers != NULL)
         sched_peer_lanes_stop(n->peers);
     sched_join_stop(n->join);

@@ -35,6 +35,7 @@
 #include "scheduler/backup/restore_secrets.h"
 #include "scheduler/node/restore_source.h"
 #include "scheduler/shard/limits/budget_rows.h"
+#include "scheduler/shard/stale/stamp.h"
 
 enum { EXIT_FAILED = 1, EXIT_USAGE = 2, EXIT_REFUSED = 4, RESERVE_BYTES = 64 << 20 };
 
@@ -124,8 +125,7 @@ static int limit_positions(void *data, struct stage *state, struct cmd_batch *ba
 {
     struct restoring *r = data;
     sched_restore_missing_keys(r->config, state, &r->missing_keys); /* only shard 0 has secrets */
-    if (r->journal != NULL)
-        PR_TRY(sched_journal_pause(state, r->shard, pr_clock_now().wall.ms, batch));
+    PR_TRY(sched_journal_pause(state, r->shard, r->from.place != NULL, batch));
     if (r->shard == 0)
         PR_TRY(sched_by_volume_day_restore(state, pr_clock_now().wall, batch));
     PR_TRY(pr_events_jump(state, pr_clock_now().wall.ms, batch));
@@ -196,8 +196,9 @@ static bool report(struct restoring *r, const char *queue)
     struct pr_buf text = {0};
     bool whole = r->journal == NULL || sched_journal_restore_report(r->journal, &text);
     if (r->journal != NULL && r->scratch == NULL)
-        pr_buf_printf(&text, "The lost mail is listed in %s/" BACKUP_LOST_FILE "\n"
-                             "Delivery is paused until you run: postrider dest resume '*'\n", queue);
+        pr_buf_printf(&text, "The lost mail is listed in %s/" BACKUP_LOST_FILE "\n", queue);
+    if (r->scratch == NULL)
+        pr_buf_str(&text, "Delivery, webhooks and event consumers are paused until you run: postrider dest resume '*'\n");
     (void)fprintf(stderr, "%s%s", pr_buf_cstr(&text), pr_buf_cstr(&r->missing_keys));
     pr_buf_fini(&text);
     return whole && r->missing_keys.len == 0 && !r->from.lacks_record;
@@ -387,6 +388,9 @@ static int build_queue(struct restoring *r)
     PR_TRY(restore_own_shards(r));
     PR_TRY(close_journal(r));
     PR_TRY(write_identity(r));
+    const int err = sched_stamp_queue(c, r->temp); /* it has its pause already */
+    if (err != 0)
+        return restore_fail(EXIT_FAILED, r->temp, strerror(err));
     return r->joins ? checked(r, sched_restore_machine_save(&r->machine, c, &r->record, &r->why)) : 0;
 }
 

@@ -18,6 +18,7 @@ struct replicas {
     _Atomic uint32_t end;   /* the numbers of all shards of the cluster are below this; it may grow at any time */
     _Atomic uint32_t generation[WIRE_SHARDS_MAX]; /* of each one's Raft id; set before it starts */
     _Atomic bool cleared; /* with backup.to, no mail leaves until this is set (scheduler/journal/uploader.h) */
+    _Atomic bool founded; /* this process has begun a new queue */
 
     /* For replicas.c. */
     _Atomic bool present[WIRE_SHARDS_MAX];

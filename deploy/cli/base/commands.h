@@ -105,6 +105,7 @@ int cli_cmd_backup_lost(struct cli *c);
 int cli_cmd_backup_verify(struct cli *c);
 int cli_cmd_backup_upload(struct cli *c);
 int cli_cmd_restore(struct cli *c);
+int cli_cmd_queue_init(struct cli *c);
 int cli_cmd_secrets_status(struct cli *c);
 int cli_cmd_secrets_rotate(struct cli *c);
 int cli_cmd_secrets_remove(struct cli *c);

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/conf/joined.h"
 #include "common/daemon/resources.h"
 #include "common/join/token.h"
 #include "common/sys/file.h"
@@ -140,6 +141,11 @@ int cli_node_prepare(const struct pr_config *config, const char *file, const str
         if (!cli_node_make_dir(paths[i], u))
             return cli_fail(CLI_FAILED, "cannot use the folder %s: %s", paths[i], strerrordesc_np(errno));
     make_spool(config, u);
+    struct pr_arena arena = {0};
+    const char *copy = pr_joined_copy_dir(config, &arena);
+    if (copy != NULL && access(copy, F_OK) != 0) /* the scheduler fills it, or says that it cannot */
+        (void)cli_node_make_dir(copy, u);
+    pr_arena_fini(&arena);
     size_t bad = first_unusable(u, paths, modes, PR_ARRAY_LEN(paths));
     if (bad < PR_ARRAY_LEN(paths))
         return cli_fail(CLI_FAILED, "user %s has no access to %s%s", u->name == NULL ? "" : u->name, paths[bad],

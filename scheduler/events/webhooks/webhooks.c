@@ -11,6 +11,7 @@
 #include "scheduler/events/webhooks/poster.h"
 #include "scheduler/events/webhooks/webhook_metrics.h"
 #include "scheduler/events/webhooks/webhook_news.h"
+#include "scheduler/shard/stale/pause.h"
 #include "scheduler/state/seal.h"
 
 enum {
@@ -170,7 +171,7 @@ static uint64_t read_events(void *data)
     sched_fanout_time(w->core, now);
     bool more = work_on_shards(w, look);
     sched_fanout_time(w->core, pr_clock_now());
-    more = start_requests(w) || more;
+    more = !sched_stale_is_paused(w->node.shards, w->follower.config) && (start_requests(w) || more);
     log_losses(w, now.mono);
     pthread_mutex_unlock(&w->lock);
     return more ? 0 : pr_mono_since(w->next_look, pr_clock_now().mono);

@@ -18,6 +18,7 @@
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_flows.h"
 #include "scheduler/shard/shard_parts.h"
+#include "scheduler/shard/stale/pause.h"
 
 struct shard_suspend {
     unsigned open; /* proposed rows; one of them may replace a row that still reads as expired */
@@ -189,6 +190,10 @@ int sched_shard_suspend_propose(struct shard *s, struct admin_request *r)
     struct suspension x = {r->suspension.of, r->suspension.scope, pr_slice_str(r->destination), now_ms - PR_MIN(r->suspension.age_ms, now_ms),
                            r->suspension.for_ms == UINT64_MAX ? UINT64_MAX : now_ms + r->suspension.for_ms, pr_slice_str(r->by), pr_slice_str(r->reason),
                            pr_slice_str(r->suspension.limits)};
+    /* Suspending all mail once more must not start the webhooks of a restored queue. */
+    const enum stale_cause stale = sched_suspension_is_all(x.scope, x.name) ? sched_stale_cause_in(s->stage) : STALE_NONE;
+    if (stale != STALE_NONE)
+        x.by = sched_stale_suspension(stale, "").by;
     const struct pr_row row = sched_suspension_row(&x, r->action != ADMIN_SUSPEND, &s->turn);
     int rc = sched_shard_put(s, &row, &ops, &r);
     if (rc != 0)

@@ -100,6 +100,7 @@ def test_truncated_and_flipped(filled):
     for n in range(12):
         shutil.rmtree(data)
         shutil.copytree(clean, data)
+        shutil.rmtree(box.config_path + ".cluster", ignore_errors=True)  # or the older copy would be paused
         path = max(segments(box), key=used_octets)
         size = used_octets(path)
         if n % 3 == 0:

@@ -106,6 +106,7 @@ def test_a_restore_without_the_key(b):
         said
     )
     b.start()
+    b.cli.ok("dest", "resume", "*")
     b.log("scheduler").wait("problem", kind="master_key_missing")
     status = b.cli.run("secrets", "status")
     assert status.returncode == 1 and f"{key} is missing" in status.stderr

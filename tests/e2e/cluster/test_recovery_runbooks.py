@@ -201,6 +201,7 @@ class History:
         self.lose(unsaved)
         self.follow("backup now", TIME=times[0])
         self.check()
+        self.cli.run("msg", "release", "--all", "--yes")
         self.deliver()
         self.customers.delete("credentials", self.credentials.pop(tenant))
         self.crash()
@@ -286,12 +287,15 @@ def test_an_undo_lets_no_unwanted_mail_out(box):
     assert "name of a tenant" in h.cli.run("backup", "undo", "--since", before, "--tenant", "").stderr
     assert "nothing to repair" in h.cli.run("backup", "repair").stderr
     assert "back: 0 messages, 0 suppressions\n" in h.run("backup", "undo", "--since", before, "--campaign", "x").stdout
-    assert "tenant bank is left out" in h.run("backup", "undo", "--since", before).stdout
+    said = h.run("backup", "undo", "--since", before).stdout
+    assert "tenant bank is left out" in said and "on hold before they ended: 1 messages" in said
     assert [(c["tenant"], c["label"]) for c in h.customers.list("credentials")] == [("shop", "app")]
     assert h.customers.get("tenants", "shop")["id"] == shop
     assert ["@" in s["address"] for s in h.cli.lines("suppress", "list", "--tenant", "shop")] == [False]
     h.run("backup", "undo", "--since", before, "--tenant", "bank")
     h.cli.ok("dest", "resume", "dest.example")
+    for name in ("wanted", "shop", "bank"):
+        h.cli.ok("msg", "release", "--recipient", f"{name}@dest.example", "--yes")
     h.until(lambda: len(box.sink.all()) >= 2, "the wanted mail arrives")
     h.skip(10)
     assert h.queued() == ["held@dest.example", "shop@dest.example"] and len(box.sink.all()) == 2

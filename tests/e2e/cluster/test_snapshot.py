@@ -86,6 +86,7 @@ def test_lone_node(box):
     box.wait_ready()
     assert {m["id"] for m in box.messages()} == ids and late not in ids
     box.sink.up()
+    cli.ok("dest", "resume", "*")
     # An attempt that began while the sink was down may be deferred after a retry.
     wait_until(lambda: box.api.post("/api/v1/actions", {"action": "retry", "all": True})["matched"] == 0, 60, box.messages, poll=0.5)
     for i in range(7):
@@ -108,6 +109,7 @@ def test_restored_mail_does_not_wait_for_the_deliverer_that_had_it(box):
     shutil.rmtree(box.config["data_dir"])
     cli.ok("restore", "--new-cluster", backup)
     box.start()
+    cli.ok("dest", "resume", "*")
     box.sink.one("had@dest.example")
     box.queue_empty()
 
@@ -159,6 +161,7 @@ def test_readers_skip_no_event_after_a_restore(box):
     os.mkdir(box.config["data_dir"])
     subprocess.run([program("postrider-scheduler"), "restore", f"config={box.config_path}", f"dir={late}"], check=True, timeout=60, env=sanitizer_env(box.dir, "restore"))
     box.start()
+    cli.ok("dest", "resume", "*")
     for now, saved in zip(consumer()["position"].split("."), (before["position"].split(".")[0], "1"), strict=True):
         assert now == saved or int(now) > 10**15  # it follows the numbers, which jump to the time in microseconds
     gone = [f"gone{i}@dest.example" for i in range(4)]
@@ -229,6 +232,7 @@ def test_majority_lost(cluster):
     c.run("ingress")
     c.run("deliverer")
     c.wait_ready(["ingress", "deliverer"])
+    wait_until(lambda: cli.run("dest", "resume", "*").returncode in (0, 3), 30, "delivery is resumed")
     # 7: a shard was between two leaders. It is not left out in silence.
     wait_until(lambda: cli.run("msg", "retry", "--all", "--yes").returncode in (0, 3), 30, "all is tried again")
     wait_until(lambda: not c.messages(), 90, lambda: f"queue empties, has {c.messages()[:3]}")

@@ -55,6 +55,7 @@ def test_no_number_is_used_twice():
             shutil.rmtree(f"{box.dir}/data")
             Cli(box).ok("restore", "--new-cluster", f"{box.dir}/backup")
             box.start()
+            Cli(box).ok("dest", "resume", "*")
             send(box, name)
             settled(box, 2 * MESSAGES)
             polled = box.api.get("/api/v1/log", position=position)

@@ -9,6 +9,7 @@ import pytest
 from harness import power
 from harness.inject import Api, new_token
 from harness.ports import free_port
+from harness.reload import reload
 from harness.wait import wait_until
 
 pytestmark = pytest.mark.skipif(bool(power.why_not()), reason=power.why_not() or "-")
@@ -28,6 +29,41 @@ def disk(box):
 def leave_free(disk, size):
     with open(f"{disk}/filler", "wb") as f:
         os.posix_fallocate(f.fileno(), 0, shutil.disk_usage(disk).free - size)
+
+
+def test_an_archive_is_deleted_only_for_the_room_that_the_queue_needs(box, disk):
+    def closed():
+        return sorted(name for name in os.listdir(f"{disk}/events") if name.startswith("archive-"))
+
+    def consumer():
+        return box.api.get("/api/v2/consumers")["consumers"][0]
+
+    def assert_waits():
+        failures = consumer()["failures"]
+        box.submit()
+        wait_until(lambda: consumer()["failures"] > failures, advance=True)
+        assert closed() == files
+
+    os.mkdir(f"{disk}/events")
+    files = [f"archive-20200101T000000{i:03}Z.jsonl.gz" for i in range(120)]
+    for name in files:
+        with open(f"{disk}/events/{name}", "wb") as f:
+            os.posix_fallocate(f.fileno(), 0, 200 << 10)
+    archive = {"name": "archive", "type": "file"}
+    box.start(config={"data_dir": disk, "queue": QUEUE, "events": {"consumers": [archive]}})
+    box.submit()
+    wait_until(lambda: os.path.exists(f"{disk}/events/archive.jsonl"))
+    leave_free(disk, LOW + (4 << 20))  # all files together would not be enough
+    assert_waits()
+
+    reload(box, {"events": {"yield_to_mail": False}})
+    os.truncate(f"{disk}/filler", os.path.getsize(f"{disk}/filler") - (22 << 20))
+    assert_waits()
+
+    reload(box, {"events": {"yield_to_mail": True}})
+    box.log("scheduler").wait("problem", kind="events_dropped")
+    wait_until(lambda: consumer()["behind"] == 0, advance=True)
+    assert 0 < len(closed()) < len(files) and closed() == files[-len(closed()) :]
 
 
 @pytest.mark.deadline(300)

@@ -542,8 +542,8 @@ def test_released_goes_back_upgrades_and_restores_from_its_cron_job(reader):
     reader.lose_volumes(0, 1)
     for line in re.sub(r"\|\n", "|", "\n".join(printed("create job last") + printed("delete pvc -l"))).splitlines():
         reader.run(line)
-    install, rollout, *_ = printed("backup.restore=true")
-    for line in (f"{install} {inline('--set scheduler.replicas')}", rollout, inline(f"{POSTRIDER} secrets import")):
+    install, rollout, _, resume = printed("backup.restore=true")
+    for line in (f"{install} {inline('--set scheduler.replicas')}", rollout, inline(f"{POSTRIDER} secrets import"), resume):
         reader.run(line)
     reader.upgrade()
     reader.is_whole(3)

@@ -144,7 +144,7 @@ static int restore(const struct cli *c, const struct pr_config *config, const ch
         prepare_copy(config, &user);
     if (code == CLI_OK)
         cli_note("restored%s.%s",
-                 dir == NULL ? "" : ": mail that was delivered after the backup will be delivered again",
+                 dir == NULL ? "" : ": once you resume, mail that was delivered after the backup leaves again",
                  next_step(c, config));
     cli_node_user_fini(&user);
     return code;
