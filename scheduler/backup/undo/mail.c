@@ -1,5 +1,6 @@
 /* The recipients of a message that have ended together come back as a new message. A recipient ends only once, so the
- * first one's place is the token by which the shard recognises a repeat, as it does for imported mail. */
+ * first one's place is the token by which the shard recognises a repeat, as it does for imported mail.
+ * It is put on hold, because the journal does not say which deletions were meant. */
 #include "common/base/array.h"
 #include "common/base/endian.h"
 #include "common/sys/clock.h"
@@ -131,7 +132,7 @@ static void use_readers_token(const struct qread_msg *s, struct cmd_enqueue *e)
 static int enqueue(struct undo *u, struct ended_message *m)
 {
     const struct qread_msg *s = &m->stored;
-    struct cmd_enqueue e = {.msg_id = s->held ? WRITE_ON_HOLD : 0,
+    struct cmd_enqueue e = {.msg_id = WRITE_ON_HOLD,
                             .token = m->token,
                             .lasting = true,
                             .states_kind = true,
@@ -154,6 +155,7 @@ static int enqueue(struct undo *u, struct ended_message *m)
     }
     if (m->deleted)
         use_readers_token(s, &e);
+    u->held_before += e.n_groups > 0 && s->held;
     return e.n_groups == 0 ? 0 : write_message(u, e, m->chunks, s->n_chunks);
 }
 

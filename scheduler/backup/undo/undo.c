@@ -138,6 +138,11 @@ static void summarize(const struct undo *u, uint64_t reached_ms, struct pr_buf *
     if (!u->options->dry_run && u->found > u->queued)
         pr_buf_printf(out, "brought back earlier: %" PRIu64 " messages\n", u->found - u->queued);
     pr_buf_printf(out, "cannot come back: %" PRIu64 " recipients whose mail has expired or is in no backup\n", u->lost);
+    if (u->held_before > 0)
+        pr_buf_printf(out, "on hold before they ended: %" PRIu64 " messages\n", u->held_before);
+    if (!u->options->dry_run && u->queued > 0)
+        pr_buf_str(out, "the messages are on hold, because some may have been withdrawn on purpose: see `postrider "
+                        "queue list --state held`, and send those that should leave with `postrider msg release`\n");
     if (u->gaps.n > 0)
         pr_buf_str(out, "the journal has a gap: mail that ended in it is neither brought back nor listed\n");
     pr_buf_add(out, pr_buf_slice(&u->notes));

@@ -26,7 +26,7 @@ struct undo {
     struct cmd_batch writes;
     uint32_t writes_to;
     int lost_fd;
-    uint64_t found, queued, lost, suppressions, objects[CUST_KIND_NR];
+    uint64_t found, queued, held_before, lost, suppressions, objects[CUST_KIND_NR];
     struct pr_buf notes;
 };
 /* Appends lines for the operator. */
