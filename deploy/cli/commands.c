@@ -202,8 +202,8 @@ const struct cli_command cli_commands[] = {
      "say why its mail waits, until when, and what to do", NULL},
     {"dest", "suspend", "DESTINATION", 1, 1, TAKES(SUSPEND), CLI_SHAPING, cli_cmd_suspend,
      "pause delivery to a destination (Postfix: defer_transports)",
-     "Applies to the whole cluster and survives leader changes. Deliveries in progress are completed. Other mail stays\n"
-     "queued and is sent when the suspension ends; `queue flush` does not end it. `'*'` means all destinations.\n"},
+     "Applies to the whole cluster until you resume it, or for the time of --for; `queue flush` does not end it.\n"
+     "Deliveries in progress are completed. Other mail waits for up to 30 days. `'*'` means all destinations.\n"},
     {"dest", "resume", "DESTINATION", 1, 1, TAKES(WISHES), CLI_SHAPING, cli_cmd_resume, "resume delivery to a destination", NULL},
     {"dest", "set", "DESTINATION", 1, 1, TAKES(SET_LIMITS), CLI_SHAPING, cli_cmd_set_limits,
      "override a destination's limits temporarily (pmta set queue --mode=backoff)",
@@ -233,7 +233,7 @@ const struct cli_command cli_commands[] = {
      "template. Letter and subject are Handlebars templates: the column \"First Name\" is {{first_name}}.\n"
      "The command first counts the good, repeated, invalid and suppressed rows, and says when the mailing will be done.\n"
      "Run again within a week, with any list or letter, it skips those whose copy of CAMPAIGN is sent or queued.\n"
-     "Exit code 7: some rows are invalid. 5: it was interrupted; run it again.\n"},
+     "Exit code 7: some rows are invalid. 5: it was interrupted; run it again. 4: mail would expire; nothing was sent.\n"},
     {"campaign", "suspend", "CAMPAIGN", 1, 1, TAKES(SUSPEND, CLI_TENANT), CLI_SHAPING, cli_cmd_suspend, "pause delivery of a campaign",
      "CAMPAIGN is the name that its messages were submitted with. With --tenant, only that tenant's campaign is paused;\n"
      "without it, campaigns of that name are paused for all tenants. Otherwise works like `dest suspend`.\n"},
