@@ -4,7 +4,7 @@
 
 enum wire_key_life {
     WIRE_KEY_BRIEF,   /* ten minutes */
-    WIRE_KEY_MAILING, /* it comes from the Idempotency-Key of a mailing */
+    WIRE_KEY_MAILING, /* it comes from an Idempotency-Key */
     WIRE_KEY_READER,  /* it stands for one address of a campaign, and is freed if the message is withdrawn */
     WIRE_KEY_LIFE_NR,
 };

@@ -10,7 +10,7 @@
 
 #include "common/base/lru.h"
 
-enum { INJECT_KEYS_MAX = 100000, INJECT_KEY_MS = 10 * 60 * 1000 /* as long as the queue remembers tokens */ };
+enum { INJECT_KEYS_MAX = 100000, INJECT_KEY_MS = 10 * 60 * 1000 /* later, the queue notices it */ };
 
 struct inject_keys {
     struct pr_lru entries; /* never touched, so in the order of their age */

@@ -136,9 +136,7 @@ static void choose_key(struct sending *s, struct inject_manner *m)
         d->key = d->key.len > 0 && !m->by_address ? d->key : pr_buf_slice(&s->key);
         uint64_t first_ms = pr_clock_now().wall.ms - ing_inject_key_age(d);
         bool unique = m->by_address || s->batch.key.request != 0;
-        bool lasts = m->has_own_key && json_array_size(json_object_get(s->t.request, "recipients")) > 1;
-        uint64_t period = lasts ? first_ms / WIRE_KEY_MAILING_MS : first_ms / INJECT_KEY_MS;
-        (void)derive(s, d->key, UINT64_MAX - 1 - (unique ? 0 : period), id, sizeof id);
+        (void)derive(s, d->key, UINT64_MAX - 1 - (unique ? 0 : first_ms / WIRE_KEY_MAILING_MS), id, sizeof id);
     }
     pr_hex_write(id, sizeof id, s->id);
     pr_buf_fini(&text);

@@ -582,7 +582,7 @@ static bool begin_key(struct delivery *d, struct pr_http_response *out)
     d->key_id = key_id_of(d);
     if (d->key_id == 0)
         return true;
-    if ((d->request.streamed || d->request.n_messages > 1) && (d->manner == NULL || d->manner->has_own_key))
+    if (d->manner == NULL || d->manner->has_own_key)
         d->key_life = WIRE_KEY_MAILING;
     d->fingerprint = d->manner != NULL ? d->manner->fingerprint : ing_inject_request_hash(&d->request);
     pthread_mutex_lock(&d->in->lock);
