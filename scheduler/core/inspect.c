@@ -160,6 +160,8 @@ struct sched_flow_info sched_flow_info(const struct sched *s, uint32_t flow)
     info.limited = sched_quota_waits(s, f->queue, &wait);
     info.limited_everywhere = wait.everywhere;
     info.unanswered = wait.unanswered;
+    info.restrained = sched_tenant_stop(f->tenant, f->class_) != NULL;
+    info.failing = f->queue->dest->site_failures > 0;
     return info;
 }
 

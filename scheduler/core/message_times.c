@@ -6,7 +6,7 @@ enum { HELD_AGAIN_MS = 3600000, RESUMED_TRY_MS = 600000 };
 
 struct sched_times sched_times_of(const struct mail_envelope *e, uint64_t received_ms)
 {
-    struct sched_times t = {.lifetime_ms = (uint64_t)e->lifetime_s * 1000};
+    struct sched_times t = {.lifetime_ms = (uint64_t)e->lifetime_s * 1000, .arrival = e->arrival};
     uint64_t arrival = e->arrival.ms, by = e->timing.by.ms;
     if (e->timing.release.ms > arrival)
         t.release_ms = received_ms + (e->timing.release.ms - arrival);
@@ -29,6 +29,18 @@ uint64_t sched_times_by_deadline(const struct sched_times *t, uint64_t now_ms, u
     return deadline > now_ms ? PR_MIN(at_ms, deadline) : at_ms;
 }
 
+bool sched_times_is_default(uint64_t lifetime_ms, uint64_t of_queue_ms)
+{
+    return lifetime_ms == of_queue_ms && lifetime_ms >= SCHED_DEFAULT_LIFETIME_MS;
+}
+
+uint64_t sched_times_last_expiry(const struct sched_times *t, uint64_t received_ms, uint64_t expiry_ms)
+{
+    uint64_t start_ms = PR_MAX(received_ms, t->release_ms);
+    bool pauses = t->lifetime_ms == 0 && t->return_ms == 0 && expiry_ms >= start_ms + SCHED_DEFAULT_LIFETIME_MS;
+    return pauses ? PR_MAX(expiry_ms, start_ms + (uint64_t)SCHED_AGE_MAX_DAYS * SCHED_DAY_MS) : expiry_ms;
+}
+
 struct sched_plan sched_times_plan(const struct sched_times *t, uint64_t now_ms, uint64_t lifetime_ms,
                                    uint64_t warning_ms)
 {
@@ -48,6 +60,17 @@ struct sched_plan sched_times_resume(struct sched_plan plan, const struct mail_i
     return plan;
 }
 
+uint64_t sched_times_postpone(const struct sched_checked *m, uint64_t withheld_since_ms, uint64_t now_ms)
+{
+    uint64_t checked_ms = m->check_ms - PR_MIN(m->check_ms, (uint64_t)(m->held ? HELD_AGAIN_MS : SCHED_DAY_MS));
+    uint64_t since_ms = PR_MAX(withheld_since_ms, checked_ms);
+    since_ms = PR_MAX(since_ms, m->times.release_ms);
+    if (since_ms >= now_ms || m->last_expiry_ms <= m->expiry_ms)
+        return m->expiry_ms;
+    uint64_t expiry_ms = PR_MAX(m->expiry_ms, m->check_ms) + now_ms - since_ms;
+    return PR_MIN(expiry_ms, m->last_expiry_ms);
+}
+
 /* The sender is warned once after queue.delay_warning, and once when a deadline has passed (RFC 2852 4.1.3). */
 static struct sched_check check_delay(const struct sched_checked *m, uint64_t now_ms, uint64_t warning_ms)
 {
@@ -60,6 +83,8 @@ static struct sched_check check_delay(const struct sched_checked *m, uint64_t no
     uint64_t next = early || (owed && !warns) ? PR_MIN(warn_ms, m->expiry_ms) : m->expiry_ms;
     if (m->part_ms != 0)
         next = PR_MIN(next, m->part_ms);
+    if (!early && m->last_expiry_ms > m->expiry_ms)
+        next = PR_MIN(next, now_ms + SCHED_DAY_MS);
     return (struct sched_check){warns ? SCHED_CHECK_WARN : SCHED_CHECK_LATER, sched_times_by_deadline(t, now_ms, next)};
 }
 

@@ -387,6 +387,8 @@ struct sched_flow_info {
     bool flushing;              /* rows are being taken out of their order */
     bool counted;               /* false: the leader is new, and the numbers are still too small */
     bool limited, limited_everywhere, unanswered; /* as in sched_dest_info */
+    bool restrained;            /* its tenant or campaign is suspended or slowed */
+    bool failing;               /* the last attempt at its destination was a site failure */
 };
 struct sched_flow_info sched_flow_info(const struct sched *s, uint32_t flow);
 /* Works like sched_dest_list, but no event may come between the calls. A tenant is known while it has flows. */

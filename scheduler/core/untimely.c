@@ -4,15 +4,20 @@
 #include "scheduler/core/message_times.h"
 #include "scheduler/core/queue_clock.h"
 
-enum { SHORT_LIFETIME_MS = 24 * 60 * 60 * 1000 };
+enum { SHORT_LIFETIME_MS = 24 * 60 * 60 * 1000, SET_BACK_AGAIN_MS = 10 * 60 * 1000 };
 
-/* An arrival in the future shows that the clock which dated it was wrong. Then the queue's time decides. */
+/* Mail that arrived after a forward step waits for the wall clock, unless that step was taken back. After a backward
+ * step, so does mail that names a time of day. That step may be the mistake, so it is soon looked at again. */
 uint64_t sched_untimely_early_ms(const struct untimely_facts *f)
 {
     const struct mail_envelope *e = f->envelope;
-    bool queue_lagged = e->arrival.ms >= f->received_ms + QUEUE_CLOCK_AGREE_MS && e->arrival.ms <= f->real.ms;
-    uint64_t early_ms = queue_lagged && e->timing.release.ms > f->real.ms ? e->timing.release.ms - f->real.ms : 0;
-    return f->now_ms + early_ms < f->expiry_ms ? early_ms : 0;
+    uint64_t early_ms = e->timing.release.ms - PR_MIN(e->timing.release.ms, f->real.ms);
+    if (f->now_ms + early_ms >= f->expiry_ms || e->timing.release.ms <= e->arrival.ms)
+        return 0;
+    if (e->arrival.ms >= f->received_ms + QUEUE_CLOCK_AGREE_MS)
+        return e->arrival.ms <= f->real.ms ? early_ms : 0;
+    bool set_back = f->now_ms >= f->real.ms + QUEUE_CLOCK_AGREE_MS;
+    return set_back && e->timing.hold_for_s == 0 ? PR_MIN(early_ms, (uint64_t)SET_BACK_AGAIN_MS) : 0;
 }
 
 /* Both clocks must agree. An operator's retry or release sets the due time, and so gets its attempt. Mail without a

@@ -38,7 +38,8 @@ struct pr_now sched_shard_now(struct shard *s)
 
 pr_wall sched_shard_agreed_wall(const struct shard *s) { return agreed_wall(s); }
 
-uint64_t sched_shard_pending_step_ms(struct shard *s)
+/* How far the queue's time will step forward unless the wall clock is set back first; mostly 0. */
+static uint64_t pending_step_ms(struct shard *s)
 {
     return sched_queue_clock_lag_ms(sched_shard_now(s).wall, agreed_wall(s));
 }
@@ -191,11 +192,11 @@ static void tell_operator(struct shard *s, bool confirmed)
         return;
     if (s->clock->outvoted_ms != 0)
         name_clock(s, (int64_t)s->clock->outvoted_ms, "the other nodes", "The queue ignores it; correct it.");
-    else if (ahead != 0 && (!confirmed || (s->leading && sched_shard_pending_step_ms(s) > 0)) &&
+    else if (ahead != 0 && (!confirmed || (s->leading && pending_step_ms(s) > 0)) &&
              s->clock->queue.running && pr_mono_since(now, s->clock->was_set) < QUEUE_CLOCK_TRUST_MS)
         name_clock(s, ahead, "the queue's clock",
-                   sched_shard_pending_step_ms(s) > 0 ? "If it is wrong, correct it: the queue adopts it after an hour."
-                                                      : "Check it; the queue follows it only slowly.");
+                   pending_step_ms(s) > 0 ? "If it is wrong, correct it: the queue adopts it after an hour."
+                                          : "Check it; the queue follows it only slowly.");
 }
 
 static void watch(struct shard *s)

@@ -8,8 +8,6 @@
 struct pr_now sched_shard_now(struct shard *s);
 /* The wall clock as the majority of the members has it. */
 pr_wall sched_shard_agreed_wall(const struct shard *s);
-/* How far the queue's time will step forward unless the wall clock is set back first; mostly 0. */
-uint64_t sched_shard_pending_step_ms(struct shard *s);
 void sched_shard_clock_start(struct shard *s);
 /* Before a new leader starts the core. */
 void sched_shard_clock_lead(struct shard *s);

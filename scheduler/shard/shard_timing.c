@@ -3,6 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/delivery/schedules.h"
 #include "common/wire/envelope_timing.h"
+#include "scheduler/core/queue_clock.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"
 
@@ -59,8 +60,11 @@ void sched_shard_schedule(struct shard *s, const struct sched_times *t, uint64_t
     c->expiry_ms = plan.expiry_ms;
     uint64_t shortest = pr_config_shortest_lifetime(s->config);
     c->check_ms = shortest == 0 ? plan.check_ms : PR_MIN(plan.check_ms, plan.due_ms + shortest);
-    /* Scheduled mail will wait for the wall clock (shard_untimely.h), and must not expire meanwhile. */
-    uint64_t step_ms = t->release_ms != 0 ? sched_shard_pending_step_ms(s) : 0;
+    if (lifetime_ms >= SCHED_DEFAULT_LIFETIME_MS) /* mail/shard_lifetime.h */
+        c->check_ms = PR_MIN(c->check_ms, plan.due_ms + SCHED_DAY_MS);
+    /* Scheduled mail will wait for the wall clock (shard_untimely.h), and must not expire meanwhile. Its arrival shows
+     * a step before the members have agreed on it. */
+    uint64_t step_ms = t->release_ms != 0 ? sched_queue_clock_lag_ms((pr_wall){now_ms}, t->arrival) : 0;
     c->expiry_ms += step_ms;
     c->check_ms += step_ms;
 }

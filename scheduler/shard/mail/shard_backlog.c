@@ -7,6 +7,7 @@
 #include "scheduler/shard/limits/shard_schedules.h"
 #include "scheduler/shard/limits/shard_zero.h"
 #include "scheduler/shard/mail/backlog.h"
+#include "scheduler/shard/mail/shard_lifetime.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/tenure.h"
@@ -81,7 +82,9 @@ static struct backlog_count *count_of(struct shard *s, const struct qread_msg *m
         return NULL;
     if (row.attempt == 0 && row.due_ms / warmup_day_ms > now.wall.ms / warmup_day_ms)
         ret_line->release_day = row.due_ms / warmup_day_ms;
-    ret_line->expiry_ms = sched_forecast_last_opening((pr_wall){sched_shard_flow_expiry(s, msg, row.flow_id)}).ms;
+    struct qread_msg waiting = *msg;
+    waiting.expiry_ms = sched_shard_last_expiry(s, msg);
+    ret_line->expiry_ms = sched_forecast_last_opening((pr_wall){sched_shard_flow_expiry(s, &waiting, row.flow_id)}).ms;
     sched_backlog_key(ret_line, &key);
     struct backlog_count *c = pr_lru_peek(&s->backlog->counts, pr_buf_slice(&key));
     if (c == NULL && pr_lru_count(&s->backlog->counts) < LINES_MAX) {

@@ -6,7 +6,9 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/dsn/dsn.h"
+#include "common/wire/version.h"
 #include "scheduler/shard/limits/shard_schedules.h"
+#include "scheduler/shard/mail/shard_lifetime.h"
 #include "scheduler/shard/reports/shard_dsn.h"
 #include "scheduler/shard/reports/shard_history.h"
 #include "scheduler/shard/shard_batch.h"
@@ -215,14 +217,14 @@ static int gather(struct gather *g, const struct qread_msg *msg)
     return rc;
 }
 
-/* from: position at which the report begins, when it continues an earlier one. */
-static void report_from(struct shard *s, const struct qread_msg *msg, enum cmd_report_kind kind, uint32_t from,
-                        uint64_t next_check_ms, bool counted)
+/* r: its kind and times. from: position at which the report begins, when it continues an earlier one. */
+static void report_from(struct shard *s, const struct qread_msg *msg, struct cmd_report r, uint32_t from, bool counted)
 {
+    const enum cmd_report_kind kind = r.kind;
     struct gather g = {.s = s, .kind = kind, .from = from};
     if (gather(&g, msg) != 0)
         return;
-    struct cmd_report r = {.msg_id = msg->msg_id, .kind = kind, .next_check_ms = next_check_ms};
+    r.msg_id = msg->msg_id;
     if (kind == CMD_REPORT_EXPIRE && g.leased) {
         /* An attempt is running, and its result decides. Check again soon. */
         r.kind = CMD_REPORT_NONE;
@@ -240,7 +242,7 @@ static void report_from(struct shard *s, const struct qread_msg *msg, enum cmd_r
 static void report(struct shard *s, const struct qread_msg *msg, enum cmd_report_kind kind, uint64_t next_check_ms,
                    bool counted)
 {
-    report_from(s, msg, kind, 0, next_check_ms, counted);
+    report_from(s, msg, (struct cmd_report){.kind = kind, .next_check_ms = next_check_ms}, 0, counted);
 }
 
 /* Reports the recipients that did not fit in the last report. Failed ones are found by their state, delayed ones by
@@ -249,7 +251,7 @@ static void report_rest(struct shard *s, const struct check_wait *w)
 {
     struct qread_msg msg;
     if (sched_shard_read_message(s, w->msg_id, &msg) == 0)
-        report_from(s, &msg, w->kind, w->kind == CMD_REPORT_DELAY ? w->next : 0, 0, false);
+        report_from(s, &msg, (struct cmd_report){.kind = w->kind}, w->kind == CMD_REPORT_DELAY ? w->next : 0, false);
 }
 
 int sched_shard_return(struct shard *s, uint64_t msg_id, struct pr_slice reason, bool no_notice,
@@ -294,18 +296,24 @@ static void check_message(struct shard *s, uint64_t msg_id, bool counted)
     uint64_t now = sched_shard_now(s).wall.ms;
     if (sched_shard_read_message(s, msg_id, &msg) != 0)
         return;
+    struct sched_checked m = {.times = sched_shard_times(s, msg.envelope, msg.received_ms),
+                              .received_ms = msg.received_ms, .last_expiry_ms = sched_shard_last_expiry(s, &msg),
+                              .expiry_ms = msg.expiry_ms, .check_ms = msg.check_ms,
+                              .pending = msg.groups_left > 0, .held = msg.held, .warned = msg.delay_warned,
+                              .warning_open = pr_map_get(&s->reports->warnings, msg_id) != NULL};
+    if (m.last_expiry_ms > m.expiry_ms)
+        m.expiry_ms = sched_times_postpone(&m, sched_shard_withheld_since(s, &msg), now);
+    uint64_t moved_ms = m.expiry_ms > msg.expiry_ms && sched_shard_may_use(s, WIRE_LEVEL_0_7) ? m.expiry_ms : 0;
+    msg.expiry_ms = m.expiry_ms;
     struct shard_expiries own = sched_shard_expiries(s, &msg);
-    const struct sched_checked m = {.times = sched_shard_times(s, msg.envelope, msg.received_ms),
-                                    .received_ms = msg.received_ms, .part_ms = own.first_ms,
-                                    .expiry_ms = msg.expiry_ms, .check_ms = msg.check_ms,
-                                    .pending = msg.groups_left > 0, .held = msg.held, .warned = msg.delay_warned,
-                                    .warning_open = pr_map_get(&s->reports->warnings, msg_id) != NULL};
+    m.part_ms = own.first_ms;
     struct sched_check c = sched_times_check(&m, now, s->config->queue.delay_warning_ms, sched_shard_spared_ms(s, msg_id));
     struct qread_msg told = msg;
     if (c.action == SCHED_CHECK_WARN)
         told.expiry_ms = own.last_ms;
     if (c.action != SCHED_CHECK_SKIP)
-        report(s, &told, kinds[c.action], c.next_ms, counted);
+        report_from(s, &told, (struct cmd_report){.kind = kinds[c.action], .next_check_ms = c.next_ms, .expiry_ms = moved_ms},
+                    0, counted);
     if ((now < msg.expiry_ms || msg.held) && msg.groups_left > 0 && c.action != SCHED_CHECK_EXPIRE)
         report_unreported(s, msg_id); /* failures that were forgotten in a restart */
 }

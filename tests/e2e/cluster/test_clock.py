@@ -126,9 +126,8 @@ def test_a_lasting_forward_step(kind):
         waits = box.submit("waits@closed.example")
         box.submit("before@dest.example", params=" HOLDFOR=86400")
         time_of_all.set(time.time() + 7 * time_of_all.DAY)
-        # Until a node has heard the others' new time, it takes its own clock for the wrong one.
+        after = box.submit("after@dest.example", params=" HOLDFOR=7200")  # the nodes have not agreed on the step yet
         wait_until(lambda: (texts := wrong_clock(box.api)) and all("adopts it" in text for text in texts))
-        after = box.submit("after@dest.example", params=" HOLDFOR=7200")
         stays(lambda: not box.sink.all(), 3)
         time_of_all.advance(3600, step=3600)
         wait_until(lambda: box.sink.all("before@dest.example") and not wrong_clock(box.api), 120)

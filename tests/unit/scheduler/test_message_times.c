@@ -94,6 +94,51 @@ static void test_imported_mail(void **state)
     assert_true(sched_times_resume(plan, &m, 20000).check_ms > 20000);
 }
 
+#define DAY ((uint64_t)SCHED_DAY_MS)
+
+/* Runs the checks of a message that waits for us between these two ages. Returns its age when it expires. */
+static uint64_t age_at_expiry(struct sched_times t, uint64_t lifetime_ms, uint64_t from_ms, uint64_t to_ms, bool hold)
+{
+    const uint64_t received = 100 * DAY;
+    const struct sched_plan plan = sched_times_plan(&t, received, lifetime_ms, HOUR);
+    struct sched_checked m = {t, plan.expiry_ms, plan.check_ms, received, .pending = true, .warned = true};
+    for (;;) {
+        uint64_t now = m.check_ms;
+        bool waits = now >= received + from_ms && now < received + to_ms;
+        m.held = waits && hold;
+        m.last_expiry_ms = sched_times_last_expiry(&t, received, m.expiry_ms);
+        m.expiry_ms = sched_times_postpone(&m, waits ? received + from_ms : UINT64_MAX, now);
+        const struct sched_check c = sched_times_check(&m, now, HOUR, 0);
+        if (c.action == SCHED_CHECK_EXPIRE)
+            return now - received;
+        m.check_ms = c.next_ms;
+    }
+}
+
+static void test_the_default_lifetime_pauses(void **unused)
+{
+    const struct sched_times none = {0};
+    (void)unused;
+    assert_int_equal(age_at_expiry(none, 5 * DAY, 0, 0, false), 5 * DAY);
+    assert_in_range(age_at_expiry(none, 5 * DAY, 0, 12 * DAY, false), 16 * DAY, 17 * DAY);
+    assert_in_range(age_at_expiry(none, 5 * DAY, DAY, 4 * DAY, false), 7 * DAY, 8 * DAY);
+    assert_in_range(age_at_expiry(none, 5 * DAY, 0, 12 * DAY, true), 17 * DAY - HOUR, 17 * DAY);
+    assert_int_equal(age_at_expiry(none, 5 * DAY, 0, 99 * DAY, false), 30 * DAY);
+    assert_int_equal(age_at_expiry(none, 40 * DAY, 0, 99 * DAY, false), 40 * DAY);
+    assert_int_equal(age_at_expiry((struct sched_times){.release_ms = 110 * DAY}, 5 * DAY, 0, 99 * DAY, false),
+                     40 * DAY);
+}
+
+static void test_explicit_lifetimes_run_on(void **unused)
+{
+    (void)unused;
+    assert_int_equal(age_at_expiry((struct sched_times){0}, 3 * DAY, 0, 99 * DAY, false), 3 * DAY);
+    assert_int_equal(age_at_expiry((struct sched_times){.lifetime_ms = 5 * DAY}, 5 * DAY, 0, 99 * DAY, false), 5 * DAY);
+    assert_int_equal(age_at_expiry((struct sched_times){.return_ms = 109 * DAY}, 5 * DAY, 0, 99 * DAY, false), 5 * DAY);
+    assert_true(sched_times_is_default(5 * DAY, 5 * DAY));
+    assert_false(sched_times_is_default(7 * DAY, 5 * DAY) || sched_times_is_default(3 * DAY, 3 * DAY));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -101,6 +146,8 @@ int main(void)
         cmocka_unit_test(test_own_lifetime_only_shortens),
         cmocka_unit_test(test_checks),
         cmocka_unit_test(test_imported_mail),
+        cmocka_unit_test(test_the_default_lifetime_pauses),
+        cmocka_unit_test(test_explicit_lifetimes_run_on),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

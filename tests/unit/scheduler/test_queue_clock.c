@@ -228,6 +228,19 @@ static void test_mail_scheduled_while_the_wall_clock_was_ahead(void **state)
     assert_int_equal(sched_untimely_early_ms(&f), 0);
 }
 
+static void test_mail_scheduled_before_the_wall_clock_was_set_back(void **state)
+{
+    (void)state;
+    struct mail_envelope e = {.arrival = {REAL0}, .timing.release = {REAL0 + 2 * HOUR}};
+    struct untimely_facts f = {&e, REAL0, REAL0 + 5 * DAY, .now_ms = REAL0 + 2 * HOUR, .real = {REAL0 + HOUR}};
+    assert_in_range(sched_untimely_early_ms(&f), 1, HOUR / 2);
+    e.timing.hold_for_s = 2 * HOUR / 1000;
+    assert_int_equal(sched_untimely_early_ms(&f), 0);
+    e.timing.hold_for_s = 0;
+    f.real.ms = REAL0 - 365 * DAY;
+    assert_int_equal(sched_untimely_early_ms(&f), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -238,6 +251,7 @@ int main(void)
         cmocka_unit_test(test_only_a_lasting_forward_step_is_adopted),
         cmocka_unit_test(test_stale_mail),
         cmocka_unit_test(test_mail_scheduled_while_the_wall_clock_was_ahead),
+        cmocka_unit_test(test_mail_scheduled_before_the_wall_clock_was_set_back),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -123,6 +123,8 @@ static int carry_out(struct fsm *f, const struct cmd_report *r, struct fsm_msg *
     }
     if (r->kind == CMD_REPORT_DELAY)
         m->rec.delay_warned = true;
+    if (r->expiry_ms != 0)
+        m->rec.expiry_ms = r->expiry_ms;
     if (r->next_check_ms != 0)
         pr_fsm_move_check(f, m, r->next_check_ms);
     if (r->kind == CMD_REPORT_EXPIRE)
