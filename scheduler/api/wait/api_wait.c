@@ -12,6 +12,7 @@
 #include "scheduler/api/merge/merge.h"
 #include "scheduler/api/tenant_access.h"
 #include "scheduler/api/wait/wait.h"
+#include "scheduler/core/message_times.h"
 #include "scheduler/shard/customers.h"
 #include "scheduler/shard/shard_flows.h"
 
@@ -129,6 +130,9 @@ static json_t *plan_batch(struct question *q, struct pr_slice domain, uint32_t r
                             J_STR("pool", pool == NULL ? "" : pool->name), J_UINT("class", class_),
                             J_UINT("rows", rows), J_UINT("reason", due_ms > f->now_ms ? WAIT_SCHEDULED : WAIT_NONE),
                             J_UINT("due_ms", due_ms), J_UINT("expiry_ms", due_ms + life_ms),
+                            J_UINT("last_expiry_ms",
+                                   sched_times_last_expiry(&(struct sched_times){0}, due_ms, due_ms + life_ms)),
+                            J_BOOL("default_lifetime", sched_times_is_default(life_ms, f->config->queue.lifetime_ms)),
                             J_BOOL("needs_budget", true), J_BOOL("asked", true), J_BOOL("own", true)));
     return pr_tree_parse(pr_arena_take(&f->arena, &text));
 }
@@ -218,7 +222,22 @@ struct answer {
     struct wait_estimate estimate;
     const json_t *batch; /* that the estimate is of */
     uint64_t messages, unknown;
+    bool too_large; /* our own limits would let some of the planned mailing expire */
 };
+
+/* A release time hides the limits that follow it. */
+static bool waits_for_us(const struct wait_estimate *e)
+{
+    return e->reason == WAIT_SUSPENDED || e->reason == WAIT_SCHEDULED || e->reason == WAIT_WARMUP ||
+           e->reason == WAIT_TENANT_LIMIT || e->reason == WAIT_LIMIT;
+}
+
+static bool expires_first(const json_t *batch, const struct wait_estimate *e)
+{
+    bool pauses = waits_for_us(e) && pr_tree_flag(batch, "default_lifetime");
+    uint64_t expiry_ms = wait_number(batch, pauses ? "last_expiry_ms" : "expiry_ms");
+    return expiry_ms != 0 && e->earliest_ms > expiry_ms && (e->stop == NULL || e->stop->until_ms != UINT64_MAX);
+}
 
 /* The batch that ends last decides. Nearly every mailing has a few deferred messages, which are left out. */
 static struct answer conclude(struct question *q)
@@ -232,6 +251,7 @@ static struct answer conclude(struct question *q)
         if (!pr_tree_flag(b, "asked"))
             continue;
         a.messages += wait_number(b, "rows");
+        a.too_large = a.too_large || (q->domains.len > 0 && waits_for_us(&all[i]) && expires_first(b, &all[i]));
         if (all[i].latest_ms == UINT64_MAX) {
             a.unknown += wait_number(b, "rows");
             largest_unknown = PR_MIN(largest_unknown, i);
@@ -283,15 +303,14 @@ static const char *cure_of(struct question *q, const struct answer *a)
 /* Why no time can be given although there may be an estimate; NULL: one can. */
 static const char *caveat_of(struct question *q, const struct answer *a)
 {
-    uint64_t expiry_ms = wait_number(a->batch, "expiry_ms"), end_ms = a->estimate.earliest_ms;
     if (q->incomplete)
         return " Some shards do not answer, or have not counted their mail yet.";
     if (q->mixed * NEGLIGIBLE_PART > a->messages)
         return " The tenant has too many campaigns in the queue to count them separately.";
-    if (a->estimate.latest_ms == UINT64_MAX || expiry_ms == 0 || end_ms <= expiry_ms)
-        return NULL;
+    if (a->estimate.latest_ms == UINT64_MAX || !expires_first(a->batch, &a->estimate))
+        return a->too_large ? " Some of the mail would expire first." : NULL;
     return pr_arena_printf(&q->facts.arena, " Delivery would take %.1f days, so mail will expire first.",
-                           (double)(end_ms - q->facts.now_ms) / (double)warmup_day_ms);
+                           (double)(a->estimate.earliest_ms - q->facts.now_ms) / (double)warmup_day_ms);
 }
 
 static void write_answer(struct question *q, struct answer a, struct pr_buf *out)
@@ -315,7 +334,8 @@ static void write_answer(struct question *q, struct answer a, struct pr_buf *out
     pr_json_printf(out, "why", "%s%s", for_tenant ? texts->summary : e->why, caveat == NULL ? "" : caveat);
     pr_json(out, J_STR("cure", for_tenant ? "" : cure_of(q, &a)), J_OR_NULL(known, J_UINT("expected_ms", e->latest_ms)),
             J_OR_NULL(bounded, J_UINT("latest_ms", e->latest_ms)),
-            J_UINT("unknown_messages", bounded ? a.unknown : messages), J_CLOSE_OBJECT, J_END_LINE);
+            J_UINT("unknown_messages", bounded ? a.unknown : messages), J_IF(a.too_large, J_BOOL("too_large", true)),
+            J_CLOSE_OBJECT, J_END_LINE);
 }
 
 static void answer(struct question *q, struct pr_http_response *out)

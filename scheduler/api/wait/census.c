@@ -4,7 +4,9 @@
 #include "common/sys/clock.h"
 #include "scheduler/api/merge/merge.h"
 #include "scheduler/api/wait/wait.h"
+#include "scheduler/core/message_times.h"
 #include "scheduler/shard/limits/shard_warmup.h"
+#include "scheduler/shard/mail/shard_lifetime.h"
 
 enum {
     FEW_BATCHES = 256, /* beyond these, a new batch needs a provider or a large flow */
@@ -34,9 +36,12 @@ static json_t *describe_group(struct shard *s, const struct api_row *row, const 
             last = g->rcpts[i];
     uint64_t due_ms = g->due_ms + (uint64_t)sched_shard_ahead_ms(s);
     enum wait_reason reason = due_ms > pr_clock_now().wall.ms ? reason_to_be_later(row, &last) : WAIT_NONE;
-    pr_json(&text, J_OBJECT(NULL, J_UINT("reason", row->msg.held ? WAIT_HELD : reason), J_UINT("due_ms", due_ms),
-                            J_SLICE("reply", last.diagnostic), J_UINT("expiry_ms", row->msg.expiry_ms),
-                            J_UINT("arrival_ms", row->arrival_ms), J_SLICE("owner", row->envelope.tenant)));
+    const struct sched_times t = sched_times_of(&row->envelope, row->msg.received_ms);
+    pr_json(&text,
+            J_OBJECT(NULL, J_UINT("reason", row->msg.held ? WAIT_HELD : reason), J_UINT("due_ms", due_ms),
+                     J_SLICE("reply", last.diagnostic), J_UINT("expiry_ms", row->msg.expiry_ms),
+                     J_UINT("last_expiry_ms", sched_times_last_expiry(&t, row->msg.received_ms, row->msg.expiry_ms)),
+                     J_UINT("arrival_ms", row->arrival_ms), J_SLICE("owner", row->envelope.tenant)));
     json_t *group = pr_tree_parse(pr_buf_slice(&text));
     pr_buf_fini(&text);
     return group;
@@ -113,6 +118,7 @@ static const char *key_of(struct shard *s, const struct flow_entry *f, const str
                            J_SLICE("tenant", f->tenant), J_UINT("class", f->class_), J_BOOL("later", later),
                            J_STR("pool", pool == NULL ? "" : pool->name), J_BOOL("blocked", blocked),
                            J_BOOL("needs_budget", !sched_shard_warmup_counted(s, f, f->source)),
+                           J_BOOL("default_lifetime", sched_shard_has_default_lifetime(s, f->tenant, f->class_)),
                            J_BOOL("limited", info->limited), J_BOOL("at_quota", info->limited_everywhere),
                            J_BOOL("unanswered", info->unanswered), J_BOOL("uncounted", !info->counted)));
     return pr_arena_take_cstr(&s->turn, &key);
@@ -212,7 +218,7 @@ void sched_wait_add_batches(json_t *batches, json_t *more)
             continue;
         }
         if (wait_number(batch, "due_ms") > wait_number(known, "due_ms"))
-            sched_merge_take(known, batch, "reason due_ms reply expiry_ms");
+            sched_merge_take(known, batch, "reason due_ms reply expiry_ms last_expiry_ms");
         sched_merge_into(&(struct merge){.sum = "rows flows earlier issued shards", .most = "most_in_shard"}, known,
                          batch);
     }

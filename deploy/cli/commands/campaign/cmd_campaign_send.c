@@ -290,7 +290,11 @@ static int send_campaign(struct campaign *m)
     json_t *summary = json_object();
     int code = check_list(m, summary);
     bool checked = code == CLI_OK;
-    if (checked && m->rows[CLI_READER_GOOD] > 0 && !cli_has(m->c, CLI_DRY_RUN))
+    if (checked && pr_tree_flag(json_object_get(summary, "forecast"), "too_large"))
+        code =
+            cli_fail(CLI_REFUSED, "nothing was sent, because mail would expire before this list has left. Send it in "
+                                  "parts, add a source or relay, or raise the limit that it would wait for");
+    else if (checked && m->rows[CLI_READER_GOOD] > 0 && !cli_has(m->c, CLI_DRY_RUN))
         code = send_checked(m);
     pr_tree_put(summary, "queued", json_integer((json_int_t)m->queued));
     if (checked && m->c->output != CLI_TABLE)
