@@ -22,6 +22,7 @@
 {CLI_TENANT, "credential,webhook,template,erasure", "only those of this tenant"},
 {CLI_TENANT, "suppress", "tenant that the entries apply to (default: all)"},
 {CLI_ALL, "help", "list all commands"},
+{CLI_FOR, "dest set,provider set", "how long the limits apply, or ever (default 1h)"},
 {CLI_FOR, "suppress", "how long the entries last, or ever (the default depends on the cause)"},
 {CLI_FOR, "join-token", "how long the token is valid, up to 7d (default 1h)"},
 {CLI_YES, "init", "take the default for each question that no option answers"},

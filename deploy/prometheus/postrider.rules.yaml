@@ -554,6 +554,16 @@ groups:
           summary: "More mail waits than the daily budgets of its pool let out before it expires"
           description: "`postrider status` names the pool and the number of messages."
           runbook_url: docs/runbooks.md#a-mailing-will-expire
+      - alert: PostriderStillSuspended
+        expr: >-
+          sum by (namespace, instance) (postrider_problems{kind="still_suspended"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A suspension without an end has lasted for over a day"
+          description: "Its mail waits, and bounces after 30 days. `postrider suspensions` lists it."
+          runbook_url: docs/runbooks.md#mail-is-still-suspended
       - alert: PostriderRenewalFailing
         expr: >-
           sum by (namespace, instance) (postrider_problems{kind="renewal_failing"}) > 0

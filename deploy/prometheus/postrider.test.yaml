@@ -677,6 +677,18 @@ tests:
           - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderMailWillExpire", alertstate="firing"}'
             value: 1
 
+  - name: PostriderStillSuspended
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",instance="a",kind="still_suspended"}'
+        values: 0x2 1x8
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderStillSuspended", alertstate="firing"}
+        eval_time: 9m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderStillSuspended", alertstate="firing"}'
+            value: 1
+
   - name: PostriderRenewalFailing
     interval: 1m
     input_series:

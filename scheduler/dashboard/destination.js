@@ -20,7 +20,7 @@ async function changeStop(body, path = '/api/v2/suspensions') {
   return 'Done.';
 }
 
-const forHowLong = what => h('label', {}, what, h('select', { name: 'for' }, [['900', '15 minutes'], ['3600', '1 hour'], ['14400', '4 hours'], ['86400', '1 day'], ['0', 'indefinitely']].map(([v, t]) => h('option', { value: v, selected: v === '3600' }, t))));
+const forHowLong = (what, usual) => h('label', {}, what, h('select', { name: 'for' }, [['900', '15 minutes'], ['3600', '1 hour'], ['14400', '4 hours'], ['86400', '1 day'], ['0', 'indefinitely']].map(([v, t]) => h('option', { value: v, selected: v === usual }, t))));
 const reasonField = (required, hint) => h('label', { class: 'wide' }, 'Reason', h('input', { name: 'reason', required, maxlength: 200, placeholder: hint }));
 
 /* Suspends what `named` says of the form's fields, or ends `stop`. */
@@ -36,7 +36,7 @@ function stopForm(stop, named, after, ...fields) {
       return text;
     });
   } },
-  stop ? null : [...fields, forHowLong('Suspend for')], reasonField(!stop, stop ? '' : 'for the audit log and your colleagues'),
+  stop ? null : [...fields, forHowLong('Suspend for', '0')], reasonField(!stop, stop ? '' : 'for the audit log and your colleagues'),
   h('button', { class: stop ? 'main' : 'danger' }, stop ? 'Resume now' : 'Suspend'));
   return { form, said };
 }
@@ -68,7 +68,7 @@ function limitForm(s, name, after) {
     });
   } },
   s ? null : [h('label', {}, 'Connections', h('input', { name: 'connections', inputmode: 'numeric', placeholder: 'as configured', autocomplete: 'off' })),
-    h('label', {}, 'Message rate', h('input', { name: 'rate', placeholder: 'e.g. 10/min', autocomplete: 'off', spellcheck: 'false' })), forHowLong('Override for')],
+    h('label', {}, 'Message rate', h('input', { name: 'rate', placeholder: 'e.g. 10/min', autocomplete: 'off', spellcheck: 'false' })), forHowLong('Override for', '3600')],
   reasonField(!s, s ? '' : 'for the audit log and your colleagues'), h('button', { class: 'main' }, s ? 'End now' : 'Set limits'), said);
   return form;
 }

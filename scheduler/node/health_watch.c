@@ -6,6 +6,8 @@
 #include "common/net/start_note.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/limit_rows.h"
+#include "scheduler/core/message_times.h"
 #include "scheduler/state/stop_book.h"
 
 enum { PROBLEM_MS = 3000, TOLERANT_MEMBERS = 3 };
@@ -53,6 +55,39 @@ static void watch_pool(const struct node *n, const struct pr_conf_pool *pool, bo
     pr_map_fini(&deliverers);
 }
 
+/* The guard's suspensions, and that of all mail, are reported when they begin. */
+static void watch_suspensions(struct node *n)
+{
+    struct suspensions l = {.only_of_gate = true, .now_ms = pr_clock_now().wall.ms};
+    const uint64_t now_ms = sched_shard_stored_now_ms(n->replicas.of[0]);
+    (void)!sched_api_known_suspensions(n, &l, &(uint64_t){0});
+    l.only_of_gate = false; /* the others may be many, and each shard has a copy */
+    (void)!sched_api_suspensions_add(n, 0, &l);
+    const struct suspension *newest = NULL;
+    size_t count = 0;
+    for (size_t i = 0; i < l.n; i++) {
+        const struct suspension *x = l.items[i];
+        if (x->until_ms != UINT64_MAX || x->since_ms + SCHED_DAY_MS > now_ms ||
+            sched_suspension_origin(x) == SUSPENSION_BY_GUARD || sched_suspension_is_all(x->scope, x->name))
+            continue;
+        newest = newest == NULL || x->since_ms > newest->since_ms ? x : newest;
+        count++;
+    }
+    struct pr_buf name = {0};
+    if (newest != NULL) {
+        sched_suspension_say(newest->scope, newest->name, &name);
+        if (count > 1)
+            pr_buf_printf(&name, " (and %zu more)", count - 1);
+        pr_problem(
+            n->log, PR_PROBLEM_STILL_SUSPENDED, PR_SLICE_LIT("suspensions"), PROBLEM_MS,
+            "The %s %s has been suspended for over a day. Its mail waits, and bounces after %d days or a "
+            "lifetime that you have set. See `postrider suspensions`, and resume it or give it an end with --for.",
+            sched_suspension_scopes[newest->scope], pr_buf_cstr(&name), SCHED_AGE_MAX_DAYS);
+    }
+    pr_buf_fini(&name);
+    sched_suspensions_fini(&l);
+}
+
 void sched_health_watch(struct node *n)
 {
     struct pr_buf note = {0};
@@ -68,4 +103,6 @@ void sched_health_watch(struct node *n)
     sched_cluster_map_unref(map);
     for (size_t i = 0; i < n->config->n_pools && sched_replicas_leads(&n->replicas, 0); i++)
         watch_pool(n, &n->config->pools[i], should_tolerate_loss);
+    if (sched_replicas_leads(&n->replicas, 0))
+        watch_suspensions(n);
 }

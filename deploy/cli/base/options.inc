@@ -22,7 +22,7 @@ OPTION(CLI_OLDER_THAN, "older-than", 0, "TIME", "in the queue longer than this, 
 OPTION(CLI_TENANT, "tenant", 0, "TENANT", "tenant that the mail belongs to")
 OPTION(CLI_CAMPAIGN, "campaign", 0, "NAME", "campaign that the mail belongs to")
 OPTION(CLI_ALL, "all", 0, NULL, "select all messages")
-OPTION(CLI_FOR, "for", 0, "TIME", "duration, or ever for no expiry (default 1h)")
+OPTION(CLI_FOR, "for", 0, "TIME", "end after this time, like 2h (default: only when resumed)")
 OPTION(CLI_REASON, "reason", 0, "TEXT", "reason, for the audit log and for other operators")
 OPTION(CLI_DRY_RUN, "dry-run", 'n', NULL, "only show what would change")
 OPTION(CLI_AGAIN, "again", 0, NULL, "also import the messages that were set aside as known")

@@ -29,17 +29,20 @@ static const char *scope_of(const struct cli *c)
     return scopes[0].word;
 }
 
-/* The default is one hour, so that a forgotten suspension ends by itself. */
-static int suspend_time(const struct cli *c, json_t *body)
+/* The end of an override restores the configured limits. That of a suspension sends mail, so somebody must ask for it. */
+static const char *span_of(const struct cli *c, bool override)
 {
-    enum { DEFAULT_MS = 3600 * 1000 };
-    uint64_t ms = DEFAULT_MS;
-    const char *text = c->values[CLI_FOR];
-    if (text != NULL && strcmp(text, "ever") == 0) {
+    return cli_has(c, CLI_FOR) ? c->values[CLI_FOR] : override ? "1h" : "ever";
+}
+
+static int suspend_time(const char *text, json_t *body)
+{
+    uint64_t ms;
+    if (strcmp(text, "ever") == 0) {
         (void)json_object_set_new(body, "for_s", json_null());
         return CLI_OK;
     }
-    if (text != NULL && (!cli_parse_duration(text, &ms) || ms < 1000))
+    if (!cli_parse_duration(text, &ms) || ms < 1000)
         return cli_fail(CLI_USAGE, "--for must be a time like 30m or 2d, or ever, not \"%s\"", text);
     (void)json_object_set_new(body, "for_s", json_integer((json_int_t)(ms / 1000)));
     return CLI_OK;
@@ -116,7 +119,7 @@ static void say_limits(const struct cli *c, const json_t *answer, struct pr_buf 
 
 static void say_done(const struct cli *c, const struct act *act, const json_t *o, struct pr_buf *out)
 {
-    const char *span = c->values[CLI_FOR];
+    const char *span = span_of(c, act->limits);
     say_name(c, out);
     if (act->limits && act->begins) {
         pr_buf_char(out, ':');
@@ -126,11 +129,11 @@ static void say_done(const struct cli *c, const struct act *act, const json_t *o
     } else {
         pr_buf_str(out, act->limits ? ": limits as configured again" : act->begins ? " suspended" : " resumed");
     }
-    if (act->begins && span != NULL && strcmp(span, "ever") == 0)
+    if (act->begins && strcmp(span, "ever") == 0)
         pr_buf_printf(out, " until `postrider %s %s '%s'%s%s`", c->command->noun, act->limits ? unset.action : resume.action,
                       c->args[0], cli_has(c, CLI_TENANT) ? " --tenant " : "", cli_has(c, CLI_TENANT) ? c->values[CLI_TENANT] : "");
     else if (act->begins)
-        pr_buf_printf(out, " for %s", span == NULL ? "1h" : span);
+        pr_buf_printf(out, " for %s", span);
     pr_buf_char(out, '\n');
 }
 
@@ -263,7 +266,7 @@ static int change(struct cli *c, const struct act *act)
     if (code == CLI_OK)
         cli_api_add_wishes(c, body);
     if (code == CLI_OK && act->begins)
-        code = suspend_time(c, body);
+        code = suspend_time(span_of(c, act->limits), body);
     if (code == CLI_OK && act->begins && act->limits)
         code = limits_of(c, body);
     if (code == CLI_OK)
