@@ -34,7 +34,8 @@ static const char *check(const json_t *claims, const struct pr_claims_rules *r, 
         return "the token is not valid";
     if (r->issuer != NULL && (issuer == NULL || strcmp(issuer, r->issuer) != 0))
         return "the token is from another issuer";
-    if (r->audience != NULL && !lists(json_object_get(claims, "aud"), r->audience))
+    const json_t *audience = json_object_get(claims, "aud");
+    if (r->audience != NULL && !lists(audience, r->audience) && !(audience == NULL && r->may_lack_audience))
         return "the token is for another audience";
     if (r->scope != NULL && !lists(json_object_get(claims, "scope"), r->scope) && !lists(json_object_get(claims, "scp"), r->scope))
         return "the token lacks the scope";

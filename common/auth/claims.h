@@ -12,6 +12,7 @@ struct pr_claims_rules {
     const char *const *login; /* names of claims: the first that the token has is the login */
     size_t n_login;
     const char *issuer, *audience, *scope; /* NULL: any */
+    bool may_lack_audience;
     bool introspected; /* the answer of an endpoint: "active" must be true, and the time may be missing */
     bool only_shown;   /* the name is for logs and grants nothing: the first printable claim will do */
 };

@@ -69,14 +69,6 @@ struct remote {
 
 static uint64_t now_ms(void) { return PR_MAX(pr_clock_now().mono.ms, (uint64_t)1); }
 
-const char *pr_remote_authorities(const struct remote_settings *s)
-{
-    const char *named = getenv("SSL_CERT_FILE"); /* as OpenSSL does for SMTP */
-    if (s->tls_ca != NULL || s->tls != PR_TABLE_TLS_VERIFIED)
-        return s->tls_ca;
-    return named != NULL && named[0] != '\0' ? named : "/etc/ssl/certs/ca-certificates.crt";
-}
-
 uint64_t pr_remote_left_ms(uint64_t deadline_ms)
 {
     uint64_t now = now_ms();
@@ -217,8 +209,11 @@ static bool enter_server(struct remote *r, struct remote_link *l, size_t server,
     (void)pthread_mutex_unlock(&r->lock);
     bool ok = r->type->connect(l, &reason);
     /* A repeated attempt that the deadline has cut short tells less than the one before. */
-    if (!ok && !(again && why->len > 0 && pr_remote_left_ms(deadline_ms) == 0))
+    if (!ok && !(again && why->len > 0 && pr_remote_left_ms(deadline_ms) == 0)) {
         blame(r, server, pr_buf_slice(&reason), why);
+        if (r->set.servers[server].raised)
+            pr_buf_str(why, " (it gets a password, so it needs TLS and a valid certificate: see tls_ca and tls of the table)");
+    }
     if (!ok)
         leave_server(r, l);
     set_failed(r, server, ok ? pr_slice("", 0) : pr_buf_slice(why));

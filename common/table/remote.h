@@ -20,6 +20,8 @@ struct remote_server {
     const char *host; /* NULL: path */
     const char *path; /* of a unix socket */
     uint16_t port;    /* 0: the type's default */
+    enum pr_table_tls tls; /* AUTO: no demands; never NONE */
+    bool raised;           /* to VERIFIED, because it gets a password or token */
 };
 
 struct remote_list {
@@ -35,7 +37,8 @@ struct remote_settings {
     const char *user, *password, *database, *query, *result_format;
     struct remote_list domains;
     uint64_t expansion_limit; /* 0: none */
-    enum pr_table_tls tls;
+    enum pr_table_tls tls; /* as written, but never NONE; each server has the one that counts */
+    bool in_clear;         /* tls: none */
     const char *tls_ca;
     uint64_t timeout_ms;
     unsigned connections;
@@ -93,8 +96,10 @@ enum pr_table_status pr_remote_found(const struct remote_values *v, struct pr_sl
 /* The answer when pr_remote_value was false. */
 enum pr_table_status pr_remote_too_many(struct remote_values *v, struct pr_slice *ret_value);
 uint64_t pr_remote_left_ms(uint64_t deadline_ms);
-/* The file of trusted authorities: tls_ca, or with `tls: verified` the system's, which the client libraries do not use by themselves; or NULL. */
-const char *pr_remote_authorities(const struct remote_settings *s);
+/* remote_tls.c. Sets to->tls. Returns why the server must not be used, or NULL. */
+const char *pr_remote_secure(const struct pr_conf_table *conf, const struct remote_settings *s, struct remote_server *to);
+/* The file of trusted authorities: tls_ca, or for a verified server the system's, which the client libraries do not use by themselves; or NULL. */
+const char *pr_remote_authorities(const struct remote_link *l);
 
 /* ---- for tables.c ---- */
 

@@ -354,33 +354,24 @@ static int from_conf(const struct pr_conf_table *t, struct pr_arena *a, struct r
     return set_servers(a, &servers, s, notes);
 }
 
-/* The first server that would be asked in clear, although `tls` forbids that; 0: none. */
-static size_t server_in_clear(enum pr_table_type type, const struct remote_settings *s)
-{
-    for (size_t i = 0; i < s->n_servers && s->tls != PR_TABLE_TLS_AUTO; i++) {
-        bool url = type == PR_TABLE_HTTP || type == PR_TABLE_OAUTH;
-        if (url ? !pr_slice_ieq_str(pr_slice_head(pr_slice_str(s->servers[i].text), 8), "https://")
-                : (type == PR_TABLE_REDIS || type == PR_TABLE_SOCKETMAP || type == PR_TABLE_TCP || type == PR_TABLE_SASLAUTHD) && s->servers[i].path == NULL)
-            return i + 1;
-    }
-    return 0;
-}
-
 int pr_remote_settings(const struct pr_conf_table *conf, struct pr_arena *arena, struct remote_settings *ret,
                        struct pr_table_notes *notes)
 {
     *ret = (struct remote_settings){.name = pr_arena_cstr(arena, pr_slice_str(conf->name)), .timeout_ms = conf->timeout_ms,
-                                    .connections = conf->connections, .tls = conf->tls, .tls_ca = copy(arena, pr_slice_str(conf->tls_ca))};
+                                    .connections = conf->connections, .tls_ca = copy(arena, pr_slice_str(conf->tls_ca))};
+    ret->in_clear = conf->tls == PR_TABLE_TLS_NONE;
+    ret->tls = ret->in_clear ? PR_TABLE_TLS_AUTO : conf->tls;
     int rc = conf->file != NULL ? from_file(conf, arena, ret, notes) : from_conf(conf, arena, ret, notes);
     if (conf->type == PR_TABLE_LDAP && ret->attributes.n == 0)
         add_item(arena, &ret->attributes, PR_SLICE_LIT("maildrop"));
     if (conf->type == PR_TABLE_LDAP && ret->query == NULL)
         ret->query = "(mailacceptinggeneralid=%s)";
-    size_t clear = rc == 0 ? server_in_clear(conf->type, ret) : 0;
-    if (clear > 0) {
-        pr_buf_printf(&notes->text, "%s: server %zu: tls is set, but this server would be asked in clear: use https://, a unix socket, or a tunnel without tls",
-                      conf->name, clear);
-        rc = PR_EPARSE;
+    for (size_t i = 0; i < ret->n_servers && rc == 0; i++) {
+        const char *wrong = pr_remote_secure(conf, ret, &ret->servers[i]);
+        if (wrong != NULL) {
+            pr_buf_printf(&notes->text, "%s: server %zu: %s", conf->name, i + 1, wrong);
+            rc = PR_EPARSE;
+        }
     }
     const char *why = ret->result_format == NULL ? NULL : pr_template_fault(pr_slice_str(ret->result_format));
     if (rc == 0 && why != NULL) {
@@ -392,8 +383,10 @@ int pr_remote_settings(const struct pr_conf_table *conf, struct pr_arena *arena,
 
 struct pr_claims_rules pr_remote_claims(const struct remote_settings *s)
 {
-    return (struct pr_claims_rules){.login = s->claims.items, .n_login = s->claims.n, .issuer = s->issuer, .audience = s->audience,
-                                    .scope = s->scope_word};
+    /* Our login at the server is our client ID. A scope says what a token is for if the server names no audience. */
+    return (struct pr_claims_rules){.login = s->claims.items, .n_login = s->claims.n, .issuer = s->issuer,
+                                    .audience = s->audience != NULL ? s->audience : s->user, .scope = s->scope_word,
+                                    .may_lack_audience = s->audience == NULL && s->scope_word != NULL};
 }
 
 static uint64_t mark_list(const struct remote_list *l, uint64_t mark)
@@ -407,11 +400,11 @@ uint64_t pr_remote_mark(const struct remote_settings *s)
 {
     const char *const texts[] = {s->user, s->password, s->database, s->query, s->result_format, s->tls_ca, s->base,
                                  s->issuer, s->audience, s->scope_word, s->option_file, s->option_group};
-    uint64_t mark = pr_hash_u64(s->expansion_limit ^ s->timeout_ms << 32) + (uint64_t)s->tls * 16 + (uint64_t)s->scope;
+    uint64_t mark = pr_hash_u64(s->expansion_limit ^ s->timeout_ms << 32) + (uint64_t)s->tls * 16 + s->in_clear * 8u + (uint64_t)s->scope;
     for (size_t i = 0; i < PR_ARRAY_LEN(texts); i++)
         mark = pr_hash(pr_slice_str(texts[i]), mark + i);
     for (size_t i = 0; i < s->n_servers; i++)
-        mark = pr_hash(pr_slice_str(s->servers[i].text), mark + s->servers[i].port);
+        mark = pr_hash(pr_slice_str(s->servers[i].text), (mark + s->servers[i].port) * 4 + s->servers[i].tls);
     mark = pr_hash_u64(mark ^ s->size_limit ^ s->recursion_limit << 32) + s->dereference * 2 + s->referrals;
     mark = mark_list(&s->domains, mark);
     mark = mark_list(&s->attributes, mark);

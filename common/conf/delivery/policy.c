@@ -73,6 +73,10 @@ static struct pr_policy hop_policy(const struct pr_config *c, struct pr_slice ho
     if (hop->implicit_tls && p.tls.mode == PR_TLS_NONE)
         p.tls.mode = PR_TLS_REQUIRED;
     p.dane = pr_policy_by_dane(&p.tls);
+    if (login == PR_HOP_LOGIN && p.tls.mode != PR_TLS_NONE && p.tls.mode < PR_TLS_VERIFIED) {
+        p.by = PR_POLICY_BY_LOGIN;
+        p.tls.mode = PR_TLS_VERIFIED;
+    }
     if (login == PR_HOP_LOGIN_UNVERIFIED && !named && p.tls.mode <= PR_TLS_REQUIRED) {
         p.by = PR_POLICY_BY_LOGIN;
         p.tls.mode = PR_TLS_REQUIRED;

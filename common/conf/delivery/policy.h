@@ -10,8 +10,7 @@
 #include "common/base/arena.h"
 #include "common/conf/config.h"
 
-/* Whether we log in at the next hop. If so, its certificate must be valid, unless it has its own entry or passwords may
- * be sent without TLS. */
+/* Whether we log in at the next hop. If so, its certificate must be valid, unless the login's settings waive that. */
 enum pr_hop_login { PR_HOP_NO_LOGIN, PR_HOP_LOGIN, PR_HOP_LOGIN_IN_CLEAR, PR_HOP_LOGIN_UNVERIFIED };
 enum pr_policy_by { PR_POLICY_BY_HOP, PR_POLICY_BY_LOGIN, PR_POLICY_BY_DOMAIN, PR_POLICY_BY_ROUTE };
 

@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/parse/value.h"
+#include "common/conf/url.h"
 #include "common/mail/reply.h"
 
 enum { TARGET_MAX = 200 }; /* the text names a destination */
@@ -106,8 +107,7 @@ static int parse_url(struct pr_slice url, struct pr_arena *arena, struct pr_conf
 
 static int check_clear_token(const struct pr_conf_route *r, struct conf_fault *f)
 {
-    struct pr_slice host = after_prefix(pr_slice_str(r->target), r);
-    if (r->token == NULL || pr_slice_starts(host, PR_SLICE_LIT("127.0.0.1")) || pr_slice_starts(host, PR_SLICE_LIT("[::1]")))
+    if (r->token == NULL || pr_conf_url_is_secure(r->target))
         return PR_OK;
     return pr_conf_fail(f, "https://", "the token is sent in clear");
 }

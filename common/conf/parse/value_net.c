@@ -1,6 +1,7 @@
 /* value_net.c - addresses, networks, host names, next hops. */
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
+#include "common/conf/networks.h"
 #include "common/conf/parse/value.h"
 #include "common/mail/address.h"
 #include "common/sys/ip_text.h"
@@ -14,7 +15,7 @@ bool pr_conf_host_is_loopback(struct pr_slice host)
     struct in6_addr a;
     if (!pr_conf_parse_address(host, &a))
         return pr_slice_ieq_str(host, "localhost");
-    return IN6_IS_ADDR_LOOPBACK(&a) || (IN6_IS_ADDR_V4MAPPED(&a) && a.s6_addr[12] == 127);
+    return pr_address_is_loopback(&a);
 }
 
 bool pr_conf_host_valid(struct pr_slice s)

@@ -74,12 +74,15 @@ static void check_webhook(const struct conf_check *k, const struct pr_conf_consu
     if (!pr_conf_parse_url(to->webhook.url, &u))
         error_at(k, setting_place(k, to, KEY "webhook.url"), "like https://app.example.com/events",
                  "this is not a URL");
-    else if (pr_slice_ieq_str(u.scheme, "http") && !pr_conf_host_is_loopback(u.host))
+    else if (pr_conf_url_is_secure(to->webhook.url))
+        return;
+    else if (to->webhook.token != NULL || to->webhook.basic_auth != NULL)
+        error_at(k, setting_place(k, to, KEY "webhook.url"),
+                 "https://, or sign the requests with webhook.secret instead",
+                 "the %s would cross the network in clear", to->webhook.token != NULL ? "token" : "password");
+    else
         warn_at(k, setting_place(k, to, KEY "webhook.url"), "https://",
-                "addresses of recipients%s cross the network in clear",
-                to->webhook.token != NULL        ? " and the token"
-                : to->webhook.basic_auth != NULL ? " and the password"
-                                                 : "");
+                "addresses of recipients cross the network in clear");
 }
 
 static const struct {

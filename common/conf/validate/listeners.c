@@ -3,6 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/receiving/domain_class.h"
+#include "common/conf/networks.h"
 #include "common/conf/validate/check.h"
 #include "common/conf/parse/value.h"
 #include "common/mail/address.h"
@@ -78,6 +79,9 @@ static void check_auth(const struct conf_check *k)
         error_at(k, place(k, "ingress.auth.dovecot", NULL), "one of them", "users in a file, and in Dovecot");
     if (c->ingress.auth.n_tables > 0 && (c->ingress.auth.users != NULL || has_dovecot(c)))
         error_at(k, place(k, "ingress.auth.tables", NULL), "one of them", "users in tables, and in a file or Dovecot");
+    if (pr_conf_host_is_public(c->ingress.auth.dovecot.host))
+        error_at(k, place(k, "ingress.auth.dovecot", NULL), "a unix socket, or a private address, as through a VPN",
+                 "passwords would cross the internet in clear");
     if (c->ingress.auth.n_mechanisms == 0)
         error_at(k, place(k, "ingress.auth.mechanisms", NULL), "like [PLAIN, LOGIN]", "no mechanism");
     for (size_t i = 0; i < c->ingress.auth.n_logins; i++) {

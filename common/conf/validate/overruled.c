@@ -70,7 +70,8 @@ static void check_policy(const struct conf_check *k, const struct pr_conf_tls *t
         check_unused(k, t, "delivery.tls_policies[].min_version", "mode: required");
         check_unused(k, t, "delivery.tls_policies[].certificate", "mode: required");
     }
-    if (t->mode != PR_TLS_VERIFIED && !t->mta_sts && !may_be_raised(k->c, t))
+    bool logins = k->c->delivery.n_credentials > 0 || k->c->delivery.credentials_table != NULL;
+    if (t->mode != PR_TLS_VERIFIED && !t->mta_sts && !logins && !may_be_raised(k->c, t))
         check_unused(k, t, "delivery.tls_policies[].ca_file", "mode: verified");
 }
 

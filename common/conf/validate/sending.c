@@ -6,6 +6,7 @@
 #include "common/conf/parse/value.h"
 #include "common/conf/delivery/transport.h"
 #include "common/conf/load/role_files.h"
+#include "common/conf/networks.h"
 #include "common/conf/validate/check.h"
 #include "common/conf/delivery/policy.h"
 #include "common/mail/address.h"
@@ -122,9 +123,6 @@ static void check_published(const struct conf_check *k)
         if (c->delivery.dns_servers[i] != NULL && !is_loopback(c->delivery.dns_servers[i]))
             warn_at(k, place(k, "delivery.dns.trusted", NULL), "a resolver on this machine, unless the network to it is safe",
                     "whoever can forge answers of %s can switch DANE off", c->delivery.dns_servers[i]);
-    if (c->delivery.mta_sts.enabled && (c->delivery.tls == PR_TLS_NONE || c->delivery.tls == PR_TLS_DANE_ONLY))
-        warn_at(k, place(k, "delivery.mta_sts.enabled", NULL), "delivery.tls: dane, or opportunistic", "MTA-STS has no effect with delivery.tls: %s",
-                pr_tls_mode_names[c->delivery.tls]);
     if (c->delivery.tls_table != NULL && !pr_conf_table_named(c, c->delivery.tls_table))
         error_at(k, place(k, "delivery.tls_table", NULL), "name it in tables", "there is no table \"%s\"", c->delivery.tls_table);
 }
@@ -135,9 +133,6 @@ static void check_tls_reports(const struct conf_check *k)
     struct conf_mark at = place(k, "delivery.tls_reports.from", NULL);
     struct mail_address from;
     struct pr_slice rest;
-    bool counts = c->delivery.mta_sts.enabled || c->delivery.dns_trusted || c->delivery.tls_table != NULL;
-    for (size_t i = 0; i < c->delivery.n_tls_policies; i++)
-        counts = counts || c->delivery.tls_policies[i].mta_sts;
     if (c->delivery.tls_reports.from == NULL) {
         if (c->delivery.tls_reports.organization != NULL || c->delivery.tls_reports.contact != NULL)
             warn_at(k, place(k, c->delivery.tls_reports.contact != NULL ? "delivery.tls_reports.contact" : "delivery.tls_reports.organization", NULL),
@@ -145,8 +140,6 @@ static void check_tls_reports(const struct conf_check *k)
     } else if (pr_mail_address_parse(pr_slice_str(c->delivery.tls_reports.from), MAIL_ADDRESS_BARE, &from, &rest) != 0 ||
                from.kind != MAIL_ADDRESS_DOMAIN) {
         error_at(k, at, "like tls-reports@example.com", "this is not an ASCII mail address");
-    } else if (!counts) {
-        warn_at(k, at, "delivery.tls: dane, or delivery.mta_sts.enabled: true", "without DANE or MTA-STS there is nothing to report");
     }
 }
 
@@ -162,7 +155,7 @@ static void check_tls_policies(const struct conf_check *k, const struct hops *h)
         if (t->n_names > 0 && t->mode != PR_TLS_VERIFIED)
             warn_at(k, place(k, "delivery.tls_policies[].names", t), "mode: verified", "names are checked with verified only");
         check_dane(k, place(k, "delivery.tls_policies[].mode", t), t->mode);
-        if (t->mta_sts && !pr_policy_by_sts(t))
+        if (t->mta_sts && !pr_policy_by_sts(t) && is_written(k, "delivery.tls_policies[].mta_sts", t))
             warn_at(k, place(k, "delivery.tls_policies[].mta_sts", t), "another mode", "mta_sts has no effect with this mode");
         check_readable(k, "delivery.tls_policies[].certificate", t, t->certificate);
         if (t->ca_file != k->c->delivery.tls_ca_file)
@@ -321,6 +314,9 @@ static void check_proxy(const struct conf_check *k, const struct pr_conf_source 
     else if (p->login != NULL && p->protocol == PR_PROXY_V2)
         error_at(k, place(k, "sources[].proxy.login", s), "leave it out, and let the proxy take connections from deliverers alone",
                  "the PROXY protocol has no login");
+    else if (p->login != NULL && pr_conf_host_is_public(p->address.host))
+        error_at(k, place(k, "sources[].proxy.login", s), "reach the proxy at a private address, as through a VPN, or admit deliverers by address",
+                 "SOCKS5 has no encryption, so the password would cross the internet in clear");
     if (p->password != NULL && (p->password[0] == '\0' || strlen(p->password) > PR_PROXY_PASSWORD_MAX))
         error_at(k, place(k, "sources[].proxy.password", s), NULL, "a password has 1 to %d octets", PR_PROXY_PASSWORD_MAX);
 }

@@ -87,6 +87,9 @@ static void check_remote(const struct conf_check *k, const struct pr_conf_table 
     if (t->type == PR_TABLE_OAUTH && t->file != NULL && (t->oauth.issuer == NULL || t->oauth.audience == NULL))
         conf_error(k->report, place(k, "tables", t), "oauth: {issuer: https://login.example.com, audience: mail}",
                    "table %s would accept tokens that are not meant for it", t->name);
+    else if (t->type == PR_TABLE_OAUTH && t->oauth.audience == NULL && t->user == NULL)
+        conf_error(k->report, place(k, "tables", t), "oauth: {audience: mail}",
+                   "table %s would accept tokens that are not meant for it", t->name);
     if (remote && t->file == NULL && t->n_servers == 0)
         conf_error(k->report, place(k, "tables", t), "servers: [db.example.com], or the file that Postfix has for it", "table %s has no servers",
                    t->name);
@@ -95,13 +98,14 @@ static void check_remote(const struct conf_check *k, const struct pr_conf_table 
 static void check_effects(const struct conf_check *k, const struct pr_conf_table *t)
 {
     bool ldap = t->type == PR_TABLE_LDAP || t->type == PR_TABLE_LDAP_LOGIN, described = takes[t->type].remote && t->file != NULL;
+    bool verifies = t->tls == PR_TABLE_TLS_VERIFIED || (t->tls == PR_TABLE_TLS_AUTO && (t->password != NULL || t->type != PR_TABLE_LDAP));
     const struct {
         const char *path;
         bool idle;
         const char *why;
     } rows[] = {
         {"tables[].tls", t->tls != PR_TABLE_TLS_AUTO && !takes[t->type].remote, "the table is not on a server"},
-        {"tables[].tls_ca", t->tls_ca != NULL && (ldap || t->type == PR_TABLE_MYSQL) && !described && t->tls != PR_TABLE_TLS_VERIFIED,
+        {"tables[].tls_ca", t->tls_ca != NULL && (ldap || t->type == PR_TABLE_MYSQL) && !described && !verifies,
          "certificates are checked only with tls: verified"},
         {"tables[].password", ldap && t->password != NULL && t->user == NULL, "without a user the search is anonymous"},
         {"tables[].query", described && t->query != NULL, "the file of the table decides"},

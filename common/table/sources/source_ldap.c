@@ -173,11 +173,11 @@ static void add_url(const struct remote_server *s, struct pr_buf *out)
 static int set_options(const struct remote_link *l, struct connection *c)
 {
     LDAP *ld = c->ld;
-    const char *authorities = pr_remote_authorities(l->set);
+    const char *authorities = pr_remote_authorities(l);
     const struct functions *lib = lib_of(l);
     const struct remote_settings *s = l->set;
     struct timeval t = left(l);
-    int version = LDAP_VERSION3, demand = s->tls == PR_TABLE_TLS_VERIFIED ? LDAP_OPT_X_TLS_DEMAND : LDAP_OPT_X_TLS_NEVER, client = 0;
+    int version = LDAP_VERSION3, demand = s->servers[l->server].tls == PR_TABLE_TLS_VERIFIED ? LDAP_OPT_X_TLS_DEMAND : LDAP_OPT_X_TLS_NEVER, client = 0;
     int rc = lib->ldap_set_option(ld, LDAP_OPT_PROTOCOL_VERSION, &version);
     rc = rc != 0 ? rc : lib->ldap_set_option(ld, LDAP_OPT_NETWORK_TIMEOUT, &t);
     rc = rc != 0 ? rc : lib->ldap_set_option(ld, LDAP_OPT_TIMEOUT, &t);
@@ -226,7 +226,7 @@ static int reach(const struct remote_link *l, struct connection *c)
     int fd;
     if (rc == 0 && lib->ldap_get_option(c->ld, LDAP_OPT_DESC, &fd) == 0)
         pr_tcp_watch(fd, PR_TCP_DEAD_MS);
-    if (rc == 0 && l->set->tls != PR_TABLE_TLS_AUTO && pr_slice_starts(pr_buf_slice(&url), PR_SLICE_LIT("ldap://")))
+    if (rc == 0 && l->set->servers[l->server].tls != PR_TABLE_TLS_AUTO && pr_slice_istarts(pr_buf_slice(&url), PR_SLICE_LIT("ldap://")))
         rc = lib->ldap_start_tls_s(c->ld, NULL, NULL);
     pr_buf_fini(&url);
     return rc;

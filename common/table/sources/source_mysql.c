@@ -118,14 +118,14 @@ static bool connect_mysql(struct remote_link *l, struct pr_buf *reterr_why)
     if (s->option_group != NULL)
         (void)lib->mysql_options(c->db, MYSQL_READ_DEFAULT_GROUP, s->option_group);
     /* Always said: from version 3.4 on the library verifies by default, and so demands TLS. */
-    my_bool yes = 1, verify = s->tls != PR_TABLE_TLS_AUTO && to->path == NULL;
+    my_bool yes = 1, verify = to->tls != PR_TABLE_TLS_AUTO && to->path == NULL;
     (void)lib->mysql_options(c->db, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &verify);
-    if (s->tls != PR_TABLE_TLS_AUTO) {
-        if (verify && s->tls != PR_TABLE_TLS_VERIFIED)
+    if (to->tls != PR_TABLE_TLS_AUTO) {
+        if (verify && to->tls != PR_TABLE_TLS_VERIFIED)
             (void)lib->mysql_options(c->db, MYSQL_DEFAULT_AUTH, any_certificate.name);
         (void)lib->mysql_options(c->db, MYSQL_OPT_SSL_ENFORCE, &yes);
         /* Unless it is given authorities, version 3.4 accepts any certificate on loopback. */
-        (void)lib->mysql_ssl_set(c->db, NULL, NULL, pr_remote_authorities(s), NULL, NULL);
+        (void)lib->mysql_ssl_set(c->db, NULL, NULL, pr_remote_authorities(l), NULL, NULL);
     }
     if (lib->mysql_real_connect(c->db, to->host, s->user, s->password, s->database, to->port != 0 ? to->port : PORT, to->path, 0) == NULL) {
         pr_buf_str(reterr_why, lib->mysql_error(c->db));

@@ -103,8 +103,8 @@ static PGconn *begin(const struct remote_link *l)
     }
     add(&w, "user", s->user);
     add(&w, "password", s->password);
-    add(&w, "sslmode", modes[s->tls]);
-    add(&w, "sslrootcert", has_own_authorities() || strstr(to->text, "sslrootcert=") != NULL ? s->tls_ca : pr_remote_authorities(s));
+    add(&w, "sslmode", modes[to->tls]);
+    add(&w, "sslrootcert", has_own_authorities() || strstr(to->text, "sslrootcert=") != NULL ? s->tls_ca : pr_remote_authorities(l));
     add(&w, "client_encoding", "UTF8");
     add(&w, "fallback_application_name", "postrider");
     PGconn *c = lib_of(l)->PQconnectStartParams(w.names, w.values, 1);

@@ -10,6 +10,7 @@
 #include "common/base/alloc.h"
 #include "common/net/client/library.h"
 #include "common/net/client/socket.h"
+#include "common/conf/parse/value.h"
 #include "common/table/remote.h"
 #include "common/table/template.h"
 
@@ -180,7 +181,9 @@ static struct node *add_node(struct remote_link *l, struct pr_slice address, str
     char *host = pr_strndup(address.ptr, colon);
     struct remote_server to = {.host = colon > 0 ? host : l->set->servers[l->server].host, .port = (uint16_t)port};
     drop_node(n);
-    if (enter(l, &to, &n->fd, reterr_why))
+    if (l->set->password != NULL && !l->set->in_clear && !pr_conf_host_is_loopback(pr_slice_str(to.host)))
+        pr_buf_str(reterr_why, "it would get the password in clear; if the network is encrypted otherwise, set tls: none");
+    else if (enter(l, &to, &n->fd, reterr_why))
         n->address = pr_strndup(address.ptr, address.len);
     pr_free(host);
     return n->address != NULL ? n : NULL;

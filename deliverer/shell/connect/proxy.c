@@ -6,6 +6,7 @@
  * reports about a destination concern that destination, as seen from the proxy. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/conf/networks.h"
 #include "common/net/failures.h"
 #include "deliverer/core/tunnel.h"
 #include "deliverer/shell/connect/proxy.h"
@@ -212,6 +213,11 @@ static void on_addresses(void *data, uint64_t query_id, const struct pr_dns_answ
             dlv_proxy_down(p, p->w, "its name has no address, or the name servers do not answer");
         return; /* keep the addresses known so far */
     }
+    for (size_t i = 0; i < answer->n; i++)
+        if (conf_of(p)->login != NULL && pr_address_is_public(&answer->addrs[i])) {
+            dlv_proxy_down(p, p->w, "its name has a public address, so the password would cross the internet in clear");
+            return;
+        }
     p->n = PR_MIN(answer->n, (size_t)ADDRESSES);
     memcpy(p->addrs, answer->addrs, p->n * sizeof p->addrs[0]);
     if (first)

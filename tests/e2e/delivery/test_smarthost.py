@@ -63,7 +63,7 @@ def relayed(request):
                 dict(login, next_hop=bare, password_file=wrong, mechanisms=["LOGIN", "PLAIN"]),
             ],
             "credentials_table": "passwords",
-            "tls_policies": [{"destination": bare, "mode": "required"},
+            "tls_policies": [{"destination": bare, "mode": "verified", "names": ["smart.test.example"]},
                              {"destination": table, "mode": "verified", "names": [".test.example"]}],
         },
         "tables": [{"name": "passwords", "entries": [f"table.test.example relay:{PASSWORD}"]}],

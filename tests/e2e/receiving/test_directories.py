@@ -289,7 +289,7 @@ def test_servers_that_cannot_have_tls(tmp_path):
     """They are not asked, and get no password."""
     at = f"127.0.0.1:{free_port()}"
     tables = [{"type": "redis", "servers": ["unix:" + str(tmp_path / "redis"), at], "query": "GET %s"}, {"type": "socketmap", "servers": [at], "query": "map"},
-              {"type": "http", "servers": [f"http://{at}/%s"]}, {"type": "oauth", "servers": [f"http://{at}/introspect"]}]
+              {"type": "http", "servers": [f"http://{at}/%s"]}, {"type": "oauth", "user": "us", "servers": [f"http://{at}/introspect"]}]
     r = Tables(tmp_path, [{**t, "name": t["type"], "tls": "required"} for t in tables]).run("config", "check")
     assert r.returncode == 1 and (r.stdout + r.stderr).count("would be asked in clear") == 4 and "redis: server 2" in r.stdout + r.stderr, r.stdout + r.stderr
 

@@ -139,7 +139,7 @@ def refusal(c, command, end):
 
 def test_tokens(served, fresh):
     keys = served.keys
-    for token in ["good-token", keys.token(), keys.token("ES256", "e")]:
+    for token in ["good-token", "for-us", keys.token(), keys.token("ES256", "e")]:
         for command in ["AUTH OAUTHBEARER " + bearer(token), "AUTH OAUTHBEARER " + bearer(token, ALICE), "AUTH XOAUTH2 " + xoauth2(token)]:
             with session(served) as c:
                 c.expect(command, 235)
@@ -155,7 +155,7 @@ def test_tokens_that_are_refused(served):
     tampered = keys.token().split(".")
     tampered[1] = url64({"iss": "https://idp.example", "aud": "mail", "exp": now + 600, "email": "root@src.example"})
     none = url64({"alg": "none"}) + "." + tampered[1] + "."
-    bad = ["nonsense", "revoked", "old", "other-scope", ".".join(tampered), none, keys.token(exp=now - 600), keys.token(iss="https://evil.example"),
+    bad = ["nonsense", "revoked", "old", "other-scope", "for-others", ".".join(tampered), none, keys.token(exp=now - 600), keys.token(iss="https://evil.example"),
            keys.token(aud="others"), keys.token(email=None), keys.token("HS256", "o"), keys.token("RS256", "e"), keys.token(nbf=now + 600)]
     with session(served) as c:
         for token in bad:

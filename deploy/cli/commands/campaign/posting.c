@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
+#include "common/conf/url.h"
 #include "common/net/client/libcurl.h"
 #include "deploy/cli/client/api.h"
 
@@ -148,6 +149,8 @@ int cli_post_lines(const struct cli_posting *p)
     struct pr_slice base = pr_slice_str(p->url != NULL ? p->url : "http://localhost");
     struct pr_buf text = {0};
     pthread_t second;
+    if (p->url != NULL && getenv("POSTRIDER_SEND_TOKEN") != NULL && !pr_conf_url_is_secure(p->url))
+        return cli_fail(CLI_FAILED, "the token is sent only to a URL with https://, or to this machine");
     if (pr_libcurl_load(&r.curl, &text) != 0)
         r.code = cli_fail(CLI_FAILED, "%s", pr_buf_cstr(&text));
     base = pr_slice_head(base, pr_slice_find_slice(base, PR_SLICE_LIT("/api/v1")));
