@@ -2,6 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/conf/suppression.h"
 #include "common/link/customers.h"
 #include "common/mail/mime/signers.h"
 #include "common/mail/silence.h"
@@ -47,13 +48,6 @@ static void put_off_unanswered(struct dlv_worker *w, struct job *job)
     put_off(w, job, UNKNOWN_AGAIN_MS, "cannot be looked up now");
 }
 
-/* The ingress has checked the owner. If that is another tenant by now, the domain has either moved, which keeps the
- * time of its creation, or it was deleted and added again. */
-static bool was_accepted_for(const struct mail_envelope *e, const struct cust_object *domain)
-{
-    return pr_slice_eq(domain->tenant, e->tenant) || domain->created.ms <= e->arrival.ms;
-}
-
 /* False: the job is decided. */
 static bool take_answer(struct dlv_worker *w, struct job *job, const struct cust_ask *ask)
 {
@@ -66,7 +60,9 @@ static bool take_answer(struct dlv_worker *w, struct job *job, const struct cust
         put_off_unanswered(w, job);
         return false;
     }
-    if (ask->state == CUST_NONE || !was_accepted_for(&job->envelope, o) || o->as_domain.state == CUST_DOMAIN_PENDING) {
+    /* The ingress has checked the owner, but the domain may have moved since. */
+    if (ask->state == CUST_NONE || o->as_domain.state == CUST_DOMAIN_PENDING ||
+        !pr_own_tenants_share(pr_conf_own_tenants(w->set->config), o->tenant, job->envelope.tenant)) {
         /* The ingress may have heard of its verification sooner, and the first mail must not lose a retry to that. */
         if (pr_clock_now().wall.ms < job->envelope.arrival.ms + NEWS_MS)
             put_off(w, job, NEWS_MS, "is not known here yet");

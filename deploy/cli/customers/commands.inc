@@ -65,7 +65,7 @@
      "over once it is proved.\n"},
     {"domain", "move", "SENDING-DOMAIN TENANT", 2, 2, TAKES(WISHES), CLI_CUSTOMERS, cli_cmd_customer_move,
      "move a sending domain to another tenant",
-     "Its keys and DNS records stay. The former tenant's queued mail is still signed and sent.\n"},
+     "Its keys and DNS records stay. The former tenant's queued mail is deferred until it expires.\n"},
     {"domain", "verify", "SENDING-DOMAIN", 1, 1, TAKES(CLI_TENANT), CLI_CUSTOMERS, cli_cmd_customer_verify,
      "check a sending domain's DNS records now",
      "Exit code 0: the domain is verified, 1: it is not.\n"},
