@@ -151,7 +151,9 @@ const char *cli_sending_tls_of(struct sending *s, const char *domain)
 
 void cli_sending_tls(struct sending *s, struct directive *d, const char *domain, const char *mode)
 {
-    if (strcmp(mode, cli_sending_tls_of(s, domain)) == 0)
+    if (strcmp(mode, "none") == 0 && strcmp(domain, "*") == 0)
+        NOT_NEEDED(s, d, "TLS is used where it is offered: list exceptions in delivery.tls_policies");
+    else if (strcmp(mode, cli_sending_tls_of(s, domain)) == 0)
         NOT_NEEDED(s, d, "TLS for %s is %s already", domain, mode);
     else if (strcmp(domain, "*") == 0)
         (void)cli_sending_set(s, d, NULL, "delivery.tls", mode);

@@ -163,9 +163,7 @@ static void convert_site(struct sending *s, struct directive *table)
 void cli_kumomta_shaping(struct sending *s)
 {
     struct directive *sts = cli_directive_find(cli_directive_find(&s->root, "default"), "enable_mta_sts");
-    cli_migration_set(s->m.config, "delivery.mta_sts.enabled", json_boolean(sts == NULL || cli_directive_is_true(sts)),
-                      sts == NULL ? "enable_mta_sts (KumoMTA's default)" : "enable_mta_sts");
-    CARRIED(s, sts, "delivery.mta_sts.enabled");
+    NOT_NEEDED(s, sts, "MTA-STS policies are always followed");
     convert_table(s, cli_directive_find(&s->root, "default"),
                   (struct scope){json_pack("[s]", "*"), json_pack("[s]", "*")});
     cli_sending_count_by_site(s);

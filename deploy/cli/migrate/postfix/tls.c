@@ -244,13 +244,16 @@ static const char *client_mode(struct pf_view v, const char *client, const char 
 {
     const char *name = OF(client, "tls_security_level"), *level = cli_pf_take(v, name, path);
     bool use = cli_pf_yes(v, OF(client, "use_tls"), path), enforce = cli_pf_yes(v, OF(client, "enforce_tls"), path);
+    /* Only an exception for one transport stays without TLS. */
+    if (level[0] == '\0' ? !enforce && !use : pf_eq(level, "none"))
+        return pf_overridden(v, name) || pf_overridden(v, OF(client, "use_tls")) ? "none" : "opportunistic";
     if (level[0] == '\0')
-        return !enforce                                                  ? (use ? "opportunistic" : "none")
+        return !enforce                                                  ? "opportunistic"
                : cli_pf_yes(v, OF(client, "tls_enforce_peername"), path) ? "verified"
                                                                          : "required";
     if (pf_eq(level, "may") || (pf_eq(level, "dane") && !pf_eq(cli_pf_peek(v, "smtp_dns_support_level"), "dnssec")))
         return "opportunistic";
-    if (cli_pf_among(level, "none dane dane-only"))
+    if (cli_pf_among(level, "dane dane-only"))
         return level;
     if (pf_eq(level, "encrypt"))
         return "required";
@@ -278,6 +281,8 @@ void cli_pf_client_tls(struct pf_view v)
 {
     cli_pf_set(v, "smtp_tls_security_level", "tls",
                json_string(client_mode(v, "smtp", cli_pf_peek(v, "relayhost"), "tls")));
+    if (pf_eq(cli_pf_peek(v, "smtp_tls_security_level"), "none"))
+        PF_STEP(v, "Mail now uses TLS where it is offered. List exceptions in delivery.tls_policies.");
     cli_pf_set(v, "smtp_tls_policy_maps", "tls_table", json_string(cli_pf_one_table(v, "smtp_tls_policy_maps")));
     if (cli_pf_peek(v, "smtp_tls_policy_maps")[0] != '\0' &&
         (cli_pf_peek(v, "relayhost")[0] != '\0' || cli_pf_peek(v, "transport_maps")[0] != '\0' ||

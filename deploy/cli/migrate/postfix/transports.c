@@ -195,17 +195,16 @@ static void client_options(struct pf_view v)
     }
 }
 
-/* When Postfix sends a password. We have this once, for all routes, so the strictest service counts. */
+/* Where Postfix would send a password to any server, we keep our default. */
 static void login_tls(struct pf_view v)
 {
     static const char path[] = "delivery.credentials_tls";
-    bool in_clear = !cli_pf_among("noplaintext", cli_pf_take(v, client_name(v, "sasl_security_options"), path));
+    (void)cli_pf_take(v, client_name(v, "sasl_security_options"), path);
     bool unverified = !cli_pf_among("noplaintext", cli_pf_take(v, client_name(v, "sasl_tls_security_options"), path));
-    const char *before = pf_text(v.map, path), *own = !unverified ? "verified" : in_clear ? "optional" : "required";
-    if (before != NULL && !pf_eq(before, own))
-        PF_STEP(v, "Check %s: your transports differ in it, and the strictest value now applies to all.", path);
-    if (before == NULL || pf_eq(before, "optional") || pf_eq(own, "verified"))
-        cli_migration_set(v.map, path, json_string(own), "smtp_sasl_[tls_]security_options");
+    if (unverified && pf_text(v.map, path) == NULL)
+        PF_STEP(v, "A relay host now gets its password only over TLS, with a valid certificate: try each with "
+                   "`postrider doctor --to ADDRESS`. Add a private CA to delivery.tls_ca_file.");
+    cli_migration_set(v.map, path, json_string("verified"), "smtp_sasl_[tls_]security_options");
 }
 
 /* These too exist once. */
