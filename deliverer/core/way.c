@@ -4,6 +4,8 @@
  * number, its way. It stands for the hosts to try, their order, and the settings for them (TLS, login). A connection is
  * opened for one way and carries only jobs of that way. So mail never goes to the fallback of another route, over TLS
  * too weak for it, or with settings from before a reload. Most destinations have one way. */
+#include "deliverer/core/way.h"
+
 #include "common/base/assert.h"
 #include "deliverer/core/lane_internal.h"
 
@@ -137,7 +139,7 @@ struct dlv_way *dlv_way_next_to_open(const struct dlv_dest *d, pr_mono now)
     const struct pr_list *it;
     for (it = d->ways.next; it != &d->ways; it = it->next) {
         struct dlv_way *w = pr_list_entry(it, struct dlv_way, of_dest);
-        if (w->n_ready <= w->n_opening + w->n_idle || is_silent(w, now))
+        if (w->n_ready <= w->n_opening + w->n_idle || w->key == DLV_WAY_UNDECIDED || is_silent(w, now))
             continue;
         pr_mono since = pr_list_entry(w->ready.next, struct dlv_job, link)->received;
         bool better = (w->n_conns == 0) != lone ? !lone : since.ms < oldest.ms;
@@ -187,12 +189,29 @@ bool dlv_way_must_yield(const struct dlv_dest *d, const struct dlv_conn *conn, p
         return false;
     for (it = d->ways.next; it != &d->ways; it = it->next) {
         const struct dlv_way *w = pr_list_entry(it, struct dlv_way, of_dest);
-        if (w->n_ready > 0 && w->n_conns == 0 &&
+        if (w->n_ready > 0 && w->n_conns == 0 && w->key != DLV_WAY_UNDECIDED &&
             pr_mono_since(now, pr_list_entry(w->ready.next, const struct dlv_job, link)->received) >= TURN_MS)
             return true;
     }
     return false;
 }
+
+void dlv_way_change(struct dlv_lane *l, struct dlv_job *job, uint64_t way)
+{
+    bool ready = job->phase == DLV_PHASE_READY;
+    if (way == job->way)
+        return;
+    if (ready)
+        dlv_way_remove_job(job);
+    job->way = way;
+    if (ready && job->ahead != NULL)
+        dlv_way_hold_job(job);
+    else if (ready)
+        dlv_way_add_job(job, false);
+    dlv_dest_touch(l, job->dest);
+}
+
+uint64_t dlv_way_of_conn(const struct dlv_conn *conn) { return conn->way->key; }
 
 void *dlv_lane_ways(struct dlv_lane *l, dlv_way_of_fn way_of, void *data)
 {
@@ -206,18 +225,8 @@ void *dlv_lane_ways(struct dlv_lane *l, dlv_way_of_fn way_of, void *data)
         pr_list_foreach(it, tmp, &l->shards[i]->jobs)
         {
             struct dlv_job *job = pr_list_entry(it, struct dlv_job, of_shard);
-            if (job->phase == DLV_PHASE_DONE)
-                continue;
-            uint64_t way = way_of == NULL ? 0 : way_of(data, job);
-            if (way == job->way)
-                continue;
-            bool ready = job->phase == DLV_PHASE_READY;
-            if (ready)
-                dlv_way_remove_job(job);
-            job->way = way;
-            if (ready)
-                dlv_way_add_job(job, false);
-            dlv_dest_touch(l, job->dest);
+            if (job->phase != DLV_PHASE_DONE)
+                dlv_way_change(l, job, way_of == NULL ? 0 : way_of(data, job));
         }
     }
     return before;

@@ -23,6 +23,7 @@ struct call {
     void *data;
     enum dlv_https_outcome outcome;
     long status;
+    bool busy;
     CURL *curl;
     struct curl_slist *fields, *resolve;
 };
@@ -173,7 +174,7 @@ static void *run(void *data)
 
 static void call_back(struct call *c)
 {
-    const struct dlv_https_answer a = {c->outcome, (unsigned)c->status, pr_buf_slice(&c->text)};
+    const struct dlv_https_answer a = {c->outcome, (unsigned)c->status, pr_buf_slice(&c->text), c->busy};
     struct pr_buf *const bufs[] = {&c->url, &c->host, &c->post, &c->field, &c->addresses, &c->text};
     pr_list_remove(&c->of_all);
     c->h->n--;
@@ -187,6 +188,7 @@ static void call_back(struct call *c)
 static void call_off(struct call *c)
 {
     c->outcome = DLV_HTTPS_NOT_TRIED;
+    c->busy = true;
     pr_buf_clear(&c->text);
     pr_buf_str(&c->text, "the deliverer is stopping");
     call_back(c);
@@ -261,10 +263,10 @@ void dlv_https_ask(struct dlv_https *h, struct pr_config *config, const struct d
         pr_buf_printf(&c->field, "Content-Type: %s", r->content_type);
     pr_list_push_back(&h->all, &c->of_all);
     int want = config->delivery.ipv4 && config->delivery.ipv6 ? AF_UNSPEC : config->delivery.ipv6 ? AF_INET6 : AF_INET;
-    h->n++;
+    c->busy = ++h->n > CALLS_MAX;
     if (is_stopped(h))
         call_off(c);
-    else if (h->n > CALLS_MAX)
+    else if (c->busy)
         hand_back(c, DLV_HTTPS_NOT_TRIED, "too many requests are under way");
     else
         c->query = pr_resolver_addr(h->resolver, r->host, want, on_addresses, c);

@@ -27,6 +27,7 @@ struct dlv_https_answer {
     enum dlv_https_outcome outcome;
     unsigned status;
     struct pr_slice text; /* the body, or the reason */
+    bool busy;            /* NOT_TRIED, but nothing is broken */
 };
 /* The answer is borrowed until return. */
 typedef void (*dlv_https_fn)(void *data, const struct dlv_https_answer *answer);

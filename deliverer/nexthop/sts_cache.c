@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/lru.h"
+#include "common/net/problems.h"
 #include "common/sys/clock.h"
 #include "deliverer/nexthop/events.h"
 
@@ -14,6 +15,7 @@ enum {
     ASK_CLUSTER_MS = 10000, /* another lane may have found a policy meanwhile */
     RETRY_MS = 300000,      /* RFC 8461 3.3 */
     RETRY_OURS_MS = 5000,
+    HANGS_FOR_MS = 3600000,
     REFRESH_MAX_MS = 86400000,
     LOOKS_PER_TICK = 32,
 };
@@ -24,9 +26,11 @@ struct domain {
     struct dlv_sts *s;
     struct pr_sts_policy policy;
     int64_t fetched_ms, until_ms; /* until_ms 0: there never was a policy */
-    int64_t used_ms, ask_cluster_ms, retry_ms;
+    int64_t used_ms, ask_cluster_ms, retry_ms, tried_ms;
+    int64_t hangs_until_ms; /* the last fetch timed out, so mail does not wait for the next */
+    uint32_t record_ttl_s;
     char id[PR_STS_ID_MAX + 1], tried_id[PR_STS_ID_MAX + 1]; /* of the record, empty: none; of the last fetch */
-    bool checking, refreshing, dns_failed;
+    bool checking, refreshing, stalled, dns_failed;
     bool blind;                  /* the cluster did not answer */
     bool ours;                   /* the last fetch failed by our fault */
     enum pr_tlsrpt_result fault; /* of the last fetch */
@@ -59,7 +63,9 @@ static const char *id_to_fetch(const struct domain *d)
 static void fill(const struct domain *d, struct dlv_sts_ask *a)
 {
     bool announced = d->id[0] != '\0';
-    a->state = holds(d) ? DLV_STS_FOUND : d->blind || (announced && d->ours) ? DLV_STS_UNKNOWN : announced ? DLV_STS_BROKEN : DLV_STS_ABSENT;
+    /* A shard without a leader must not stop the mail for all domains that deny having a record. */
+    bool blind = d->blind && (announced || d->dns_failed);
+    a->state = holds(d) ? DLV_STS_FOUND : blind || (announced && d->ours) ? DLV_STS_UNKNOWN : announced ? DLV_STS_BROKEN : DLV_STS_ABSENT;
     a->dns_failed = d->dns_failed;
     a->fault = d->fault;
     (void)snprintf(a->why, sizeof a->why, "%s", a->state == DLV_STS_UNKNOWN && d->blind ? "the queue does not say whether it has one"
@@ -80,10 +86,16 @@ static void answer_all(struct domain *d)
     }
 }
 
+/* Frees a domain without a policy, so that the many of those displace no policy. */
 static void end_check(struct domain *d)
 {
+    bool absent = !holds(d) && d->id[0] == '\0';
+    uint32_t for_s = d->blind ? PR_MIN(d->record_ttl_s, (uint32_t)ASK_CLUSTER_MS / 1000) : d->record_ttl_s;
+    dlv_sts_absent_put(d->s->o.absent, pr_slice_str(d->name), absent && !d->dns_failed ? for_s : 0);
     answer_all(d);
-    d->checking = d->refreshing = false;
+    d->checking = d->refreshing = d->stalled = false;
+    if (absent)
+        pr_lru_remove(&d->s->domains, d);
 }
 
 static void adopt(struct domain *d, struct pr_sts_policy *p, int64_t fetched_ms)
@@ -122,6 +134,12 @@ static void fetch_failed(struct domain *d, const struct dlv_https_answer *a, con
     d->ours = a->outcome == DLV_HTTPS_NOT_TRIED;
     d->fault = wrong != NULL ? PR_TLSRPT_STS_INVALID : a->outcome == DLV_HTTPS_BAD_CERTIFICATE ? PR_TLSRPT_STS_WEBPKI_INVALID : PR_TLSRPT_STS_FETCH_ERROR;
     d->retry_ms = now_ms() + (d->ours ? RETRY_OURS_MS : RETRY_MS);
+    if (!d->ours && now_ms() - d->tried_ms >= (int64_t)d->s->config->delivery.mta_sts.timeout_ms / 2)
+        d->hangs_until_ms = now_ms() + HANGS_FOR_MS;
+    if (d->s->o.log != NULL && d->ours && !a->busy && !holds(d))
+        pr_problem(d->s->o.log, PR_PROBLEM_DELIVERER_FAILING, PR_SLICE_LIT("MTA-STS"), RETRY_MS,
+                   "Mail for %s waits, because this deliverer cannot fetch MTA-STS policies: %s. Check libcurl and "
+                   "delivery.tls_ca_file.", d->name, d->why);
     if (d->s->o.log != NULL && !(holds(d) && d->policy.mode == PR_STS_NONE))
         pr_warn(d->s->o.log, EV_STS_FAILED, PR_S("domain", d->name), PR_S("id", d->tried_id), PR_S("reason", d->why),
                 PR_S("mail", holds(d) ? "keeps the last policy" : d->ours ? "waits" : "goes without a policy"));
@@ -135,6 +153,7 @@ static void on_file(void *data, const struct dlv_https_answer *a)
     const char *wrong = got ? pr_sts_parse(a->text, &p) : NULL;
     pr_free(d->why);
     d->why = NULL;
+    d->hangs_until_ms = 0;
     if (got && wrong == NULL) {
         memcpy(p.id, d->tried_id, sizeof p.id);
         adopt(d, &p, now_ms());
@@ -152,7 +171,7 @@ static void on_file(void *data, const struct dlv_https_answer *a)
 
 static void answer_if_current(struct domain *d)
 {
-    d->refreshing = holds(d) && !is_outdated(d);
+    d->refreshing = holds(d) ? !is_outdated(d) : now_ms() < d->hangs_until_ms && strcmp(d->id, d->tried_id) == 0;
     if (d->refreshing)
         answer_all(d);
 }
@@ -166,8 +185,9 @@ static void fetch_if_due(struct domain *d)
         end_check(d);
         return;
     }
-    memcpy(d->tried_id, id, sizeof d->tried_id);
     answer_if_current(d);
+    memcpy(d->tried_id, id, sizeof d->tried_id);
+    d->tried_ms = now_ms();
     pr_buf_printf(&host, "mta-sts.%s", d->name);
     pr_buf_printf(&url, "https://%s:%u/.well-known/mta-sts.txt", pr_buf_cstr(&host), c->delivery.mta_sts.port);
     const struct dlv_https_request r = {
@@ -200,6 +220,7 @@ static void on_record(void *data, uint64_t query_id, const struct pr_dns_answer 
     struct pr_buf key = {0};
     (void)query_id;
     d->dns_failed = a->status == PR_DNS_TEMP;
+    d->record_ttl_s = a->ttl_s;
     if (a->status != PR_DNS_OK || !pr_sts_record(a->texts, a->n, d->id))
         d->id[0] = '\0';
     if (now_ms() < d->ask_cluster_ms && id_to_fetch(d) == NULL) {
@@ -244,11 +265,47 @@ static struct domain *domain_get(struct dlv_sts *s, struct pr_slice name)
     return d;
 }
 
+static bool answers_at_once(const struct domain *d) { return d->refreshing && (holds(d) || d->hangs_until_ms != 0); }
+
+enum dlv_sts_outlook dlv_sts_outlook(struct dlv_sts *s, struct pr_slice domain)
+{
+    const struct domain *d = pr_lru_peek(&s->domains, domain);
+    if (d == NULL)
+        return dlv_sts_absent_has(s->o.absent, domain) ? DLV_STS_NONE : DLV_STS_OPEN;
+    if (holds(d) || !d->checking || answers_at_once(d))
+        return DLV_STS_SOME;
+    return d->stalled ? DLV_STS_STALLED : DLV_STS_OPEN;
+}
+
+void dlv_sts_look_ahead(struct dlv_sts *s, struct pr_slice domain)
+{
+    if (pr_lru_peek(&s->domains, domain) == NULL && !dlv_sts_absent_has(s->o.absent, domain))
+        begin_check(domain_get(s, domain));
+}
+
+bool dlv_sts_stall(struct dlv_sts *s, struct pr_slice domain)
+{
+    struct domain *d = pr_lru_peek(&s->domains, domain);
+    bool first = !d->stalled;
+    d->stalled = true;
+    return first;
+}
+
 void dlv_sts_ask(struct dlv_sts *s, struct pr_slice domain, struct dlv_sts_ask *ask)
+{
+    if (dlv_sts_outlook(s, domain) == DLV_STS_NONE) {
+        ask->state = DLV_STS_ABSENT;
+        ask->done(ask->data);
+    } else {
+        dlv_sts_await(s, domain, ask);
+    }
+}
+
+void dlv_sts_await(struct dlv_sts *s, struct pr_slice domain, struct dlv_sts_ask *ask)
 {
     struct domain *d = domain_get(s, domain);
     d->used_ms = now_ms();
-    if (d->refreshing && holds(d)) {
+    if (answers_at_once(d)) {
         fill(d, ask);
         ask->done(ask->data);
         return;

@@ -1,7 +1,8 @@
 /* sts_cache.h - the MTA-STS policies of domains (RFC 8461 3.3, 5.1): from memory, from the cluster, or from the domain's server.
  *
  * A policy holds until its max_age, whatever happens to the record or the server meanwhile. It is fetched again when the record has
- * another id, and in the background after half of its time or a day. A domain has no policy only if the cluster says so too.
+ * another id, and in the background after half of its time or a day. A domain has no policy if it has no record and the
+ * cluster knows none; that holds as long as the answer of the name servers.
  *
  * Owns: the policies, bounded. Borrows: all in the options. Thread: that of the resolver's loop. */
 #ifndef PR_DELIVERER_SHELL_STS_CACHE_H
@@ -12,6 +13,7 @@
 #include "common/wire/messages.h"
 #include "deliverer/core/tls_choice.h"
 #include "deliverer/nexthop/https.h"
+#include "deliverer/nexthop/sts_absent.h"
 
 /* note NULL: the cluster did not answer. left_ms 0: it has none. */
 typedef void (*dlv_note_fn)(void *data, const struct wire_note *note);
@@ -24,6 +26,7 @@ struct dlv_sts_options {
     void (*ask)(void *data, struct pr_slice key, dlv_note_fn fn, void *fn_data);
     void (*keep)(void *data, const struct wire_note *note);
     void *data;
+    struct dlv_sts_absent *absent; /* may be NULL */
 };
 
 /* Zero it, and set done and data. */
@@ -46,6 +49,15 @@ void dlv_sts_configure(struct dlv_sts *s, struct pr_config *config);
 void dlv_sts_free(struct dlv_sts *s);
 /* domain: normalised. */
 void dlv_sts_ask(struct dlv_sts *s, struct pr_slice domain, struct dlv_sts_ask *ask);
+/* What is known without waiting. */
+enum dlv_sts_outlook { DLV_STS_NONE, DLV_STS_SOME /* perhaps a broken one */, DLV_STS_OPEN, DLV_STS_STALLED };
+enum dlv_sts_outlook dlv_sts_outlook(struct dlv_sts *s, struct pr_slice domain);
+/* dlv_sts_ask after the outlook OPEN or STALLED. It never calls back inside the call. */
+void dlv_sts_await(struct dlv_sts *s, struct pr_slice domain, struct dlv_sts_ask *ask);
+/* Begins to look up a domain of which nothing is known. */
+void dlv_sts_look_ahead(struct dlv_sts *s, struct pr_slice domain);
+/* Marks the running look-up of the domain as STALLED. False: it was marked already. */
+bool dlv_sts_stall(struct dlv_sts *s, struct pr_slice domain);
 /* Frees the result; done is not called any more. */
 void dlv_sts_ask_fini(struct dlv_sts_ask *ask);
 /* Call this every second: refreshes policies that no mail asks for at present. */

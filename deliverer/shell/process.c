@@ -4,6 +4,7 @@
 #include "common/net/failures.h"
 #include "deliverer/core/results/record.h"
 #include "deliverer/core/quiet.h"
+#include "deliverer/nexthop/sts_absent.h"
 #include "deliverer/shell/link/dead_sources.h"
 #include "deliverer/shell/link/outages.h"
 #include "deliverer/shell/message/rules.h"
@@ -171,6 +172,7 @@ static void clear(struct process *p)
     pr_in_hand_close(p->node.in_hand);
     pr_metrics_free(p->node.metrics);
     dlv_dead_sources_free(p->node.dead_sources);
+    pr_free(p->node.sts_absent);
     pr_dialogues_free(p->node.dialogues);
     (void)pthread_mutex_destroy(&p->node.quiet_lock);
     pr_free(p->node.quiet);
@@ -285,6 +287,7 @@ static int on_start(struct pr_daemon *d, void *data)
     p->node.outages = dlv_outages_new();
     p->node.dialogues = pr_dialogues_new();
     p->node.dead_sources = dlv_dead_sources_new();
+    p->node.sts_absent = dlv_sts_absent_new();
     p->watch = pr_filewatch_new(pr_daemon_loop(d), FILES_POLL_MS, on_files_changed, p);
     dlv_rules_watch(p->node.config, p->watch);
     p->node.signing = read_keys(p, p->node.config);

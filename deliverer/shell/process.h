@@ -40,6 +40,7 @@ struct dlv_node {
     struct dlv_tokens *tokens;
     struct dlv_outages *outages;
     struct dlv_dead_sources *dead_sources;
+    struct dlv_sts_absent *sts_absent;
     struct in_hand *in_hand; /* messages that the lanes work on, one slot for each; see in_hand.h */
     /* Called on a worker's thread, when it has ended or its old records are settled. */
     void (*on_worker_event)(struct dlv_node *node);

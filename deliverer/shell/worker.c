@@ -18,6 +18,7 @@
 #include "deliverer/shell/connect/agents.h"
 #include "deliverer/shell/connect/attempt.h"
 #include "deliverer/shell/connect/hop_tls.h"
+#include "deliverer/shell/connect/policy_wait.h"
 #include "deliverer/shell/link/jobs.h"
 #include "deliverer/shell/link/link.h"
 #include "deliverer/shell/link/notes.h"
@@ -241,6 +242,7 @@ static void on_turn(uv_prepare_t *p)
     dlv_lane_behind(w->lane, pr_stream_handshakes_waiting(w->loop) >= HANDSHAKES_BEHIND);
     dlv_lane_resolver_busy(w->lane, pr_resolver_is_busy(w->resolver));
     dlv_own_faults_look(w, now);
+    dlv_policy_waits_expire(w, now);
     while (dlv_lane_next(w->lane, &a, now))
         perform(w, &a);
     dlv_own_faults_tell(w, now);
@@ -423,6 +425,7 @@ int dlv_worker_start(struct dlv_node *node, unsigned index, unsigned lanes, stru
     pr_list_init(&w->fetches);
     pr_list_init(&w->agents);
     pr_list_init(&w->silences);
+    pr_list_init(&w->policy_waits);
     pr_rng_init(&w->rng, pr_choices_seed("deliverer", index));
     dlv_dead_init(&w->dead);
     int rc = load_settings(w, &(struct reload){node->config, node->signing, node->rules}, &w->set);

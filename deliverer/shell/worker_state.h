@@ -32,7 +32,8 @@ struct dlv_worker {
     struct pr_tables *tables; /* NULL: no table of logins or of TLS policies */
     struct dlv_https *https;
     struct dlv_sts *sts;
-    struct pr_timerq timers; /* of the connections */
+    struct pr_list policy_waits; /* policy_wait.h */
+    struct pr_timerq timers;     /* of the connections */
     struct pr_list conns;
     struct dlv_links *links;
     struct dlv_journal_file journal;

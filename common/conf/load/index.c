@@ -48,7 +48,7 @@ static void index_delivery(struct pr_config *c)
     const struct conf_item *version = pr_conf_schema_find(&pr_conf_schema, "delivery.tls_policies[].min_version");
     impl->default_tls = (struct pr_conf_tls){.destination = pr_arena_cstr(&impl->arena, PR_SLICE_LIT("*")),
                                              .mode = c->delivery.tls,
-                                             .mta_sts = c->delivery.mta_sts.enabled,
+                                             .mta_sts = true,
                                              .ca_file = c->delivery.tls_ca_file};
     for (size_t i = 0; i < c->delivery.n_tls_policies; i++) {
         struct pr_conf_tls *t = &c->delivery.tls_policies[i];
@@ -56,7 +56,7 @@ static void index_delivery(struct pr_config *c)
         if (t->ca_file == NULL)
             t->ca_file = c->delivery.tls_ca_file;
         if (t->destination != NULL && strcmp(t->destination, "*") == 0)
-            t->mta_sts = t->mta_sts || c->delivery.mta_sts.enabled;
+            t->mta_sts = true;
         if (t->destination != NULL)
             pr_map_put_str(&impl->tls, pr_slice_str(t->destination), t);
     }

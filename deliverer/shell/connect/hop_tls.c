@@ -8,6 +8,7 @@
 #include "deliverer/nexthop/published.h"
 #include "deliverer/nexthop/tls_table.h"
 #include "deliverer/shell/connect/conn.h"
+#include "deliverer/shell/connect/policy_wait.h"
 #include "deliverer/shell/link/notes.h"
 #include "deliverer/shell/link/tls_reports.h"
 #include "deliverer/shell/worker_state.h"
@@ -43,7 +44,9 @@ void dlv_hop_tls_open(struct dlv_worker *w)
 {
     w->notes = dlv_notes_new(w);
     w->https = dlv_https_new(w->loop, w->resolver);
-    w->sts = dlv_sts_new(&(struct dlv_sts_options){w->resolver, w->https, w->node->log, ask_cluster, keep_in_cluster, w->notes}, w->set->config);
+    const struct dlv_sts_options o = {w->resolver, w->https, w->node->log, ask_cluster, keep_in_cluster, w->notes,
+                                      w->node->sts_absent};
+    w->sts = dlv_sts_new(&o, w->set->config);
     dlv_hop_tls_configure(w);
 }
 
@@ -54,7 +57,11 @@ void dlv_hop_tls_configure(struct dlv_worker *w)
     w->resolver_watch.next_dnssec_probe = (pr_mono){0};
 }
 
-void dlv_hop_tls_stop(struct dlv_worker *w) { dlv_https_stop(w->https); }
+void dlv_hop_tls_stop(struct dlv_worker *w)
+{
+    dlv_policy_waits_free(w);
+    dlv_https_stop(w->https);
+}
 
 void dlv_hop_tls_close(struct dlv_worker *w)
 {
@@ -101,6 +108,8 @@ static void settle(struct conn *c, struct pr_slice domain, const struct pr_conf_
     c->tls_by = PR_TLSRPT_NO_POLICY;
     if (c->hop_tls != NULL || c->security.dane || c->security.sts)
         state_of(c, domain, hop)->base = c->security;
+    if (c->security.sts && hop->kind == PR_ROUTE_MX)
+        dlv_policy_look_ahead(c->w, domain);
 }
 
 static void forget_table(struct conn *c)
@@ -188,7 +197,8 @@ bool dlv_hop_tls_leave(struct conn *c, const struct dlv_verdict *v)
     if (h == NULL)
         return false;
     bool mx = h->hop->kind == PR_ROUTE_MX;
-    bool own = v->stage == MAIL_STAGE_STARTTLS && (mx ? !pr_slice_eq(dlv_dest_name(c->core.dest), h->domain) : h->raised || h->proven_only);
+    bool particular = h->raised || (mx ? h->base.dane || dlv_published_binds(&h->published) : h->proven_only);
+    bool own = v->stage == MAIL_STAGE_STARTTLS && particular && !(mx && pr_slice_eq(dlv_dest_name(c->core.dest), h->domain));
     /* A wrong signature looks like any other failure of the name servers. */
     if (mx && (dlv_published_binds(&h->published) || (h->base.dane && v->stage == MAIL_STAGE_DNS && v->outcome == MAIL_OUTCOME_TEMP)))
         h->proven_only = true;
@@ -273,6 +283,8 @@ static struct dlv_verdict as_heard(struct conn *c, struct dlv_verdict v)
 bool dlv_hop_tls_choose(struct conn *c, struct dlv_verdict *ret)
 {
     struct hop_tls *h = published_for(c);
+    if (!dlv_ways_allow_target(c, ret))
+        return false;
     if (h == NULL)
         return true;
     h->choice = dlv_published_choose(&h->published, c->target.host);

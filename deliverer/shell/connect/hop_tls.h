@@ -1,5 +1,5 @@
 /* hop_tls.h - the part of an attempt that decides how TLS is used with each host, beyond the settings: the table of policies, DANE and
- * MTA-STS (published.h). It also counts the sessions for TLS reports. Without those settings it keeps no state and asks nothing.
+ * MTA-STS (published.h). It also counts the sessions for TLS reports. Where none applies it keeps no state and asks nothing.
  *
  * For each next hop: enter; when its addresses are known, discover; then for each target choose, and for each session begin, start,
  * handshake and ended. Thread: the worker's. */

@@ -243,12 +243,7 @@ enum dlv_wish dlv_wish_of(const struct pr_config *c, const struct mail_envelope 
 {
     if (e->requiretls) /* RFC 8689 5: better a report to a host that does not know the extension than none */
         return e->sender.len == 0 ? DLV_WISH_VERIFIED : DLV_WISH_REQUIRETLS;
-    if (!e->tls_optional || !c->delivery.tls_required_header)
-        return DLV_WISH_NOTHING;
-    bool named;
-    bool strict = c->delivery.tls > PR_TLS_OPPORTUNISTIC || c->delivery.mta_sts.enabled || c->delivery.tls_reports.from != NULL ||
-                  pr_config_tls(c, PR_SLICE_LIT("*"), &named)->mode == PR_TLS_DANE;
-    return strict ? DLV_WISH_OPTIONAL : DLV_WISH_NOTHING;
+    return e->tls_optional && c->delivery.tls_required_header ? DLV_WISH_OPTIONAL : DLV_WISH_NOTHING;
 }
 
 /* A mailbox server is the end of the way, where REQUIRETLS has no meaning. An entry for the destination is stronger than the wish
@@ -265,7 +260,7 @@ static void grant_wish(const struct pr_config *c, struct pr_policy *p, const str
     }
     if (general || p->tls.mode < PR_TLS_VERIFIED) {
         p->dane = p->dane || c->delivery.dns_trusted;
-        p->tls.mta_sts = p->tls.mta_sts || c->delivery.mta_sts.enabled;
+        p->tls.mta_sts = true;
     }
     p->tls.mode = PR_MAX(p->tls.mode, PR_TLS_VERIFIED);
 }

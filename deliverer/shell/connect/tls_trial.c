@@ -614,7 +614,7 @@ enum mail_outcome dlv_tls_trial(const struct dlv_trial_options *o)
         t->https = dlv_https_new(&t->loop, t->resolver);
         t->sts = dlv_sts_new(&(struct dlv_sts_options){t->resolver, t->https, NULL,
                                                        o->ask_cluster != NULL ? o->ask_cluster : know_nothing,
-                                                       keep_nothing, o->data},
+                                                       keep_nothing, o->data, NULL},
                              o->config);
         t->source = o->rehearsal == NULL ? NULL : dlv_source_to_bind(t->set, o->rehearsal->source);
         outcome = try_hops(t);

@@ -6,15 +6,32 @@
 #include "common/base/alloc.h"
 #include "common/conf/delivery/policy.h"
 #include "common/conf/delivery/route_options.h"
+#include "common/conf/networks.h"
+#include "common/conf/receiving/domain_class.h"
+#include "common/conf/suppression.h"
+#include "common/mail/mime/signers.h"
 #include "common/mail/routing_key.h"
 #include "common/mail/site.h"
+#include "deliverer/core/way.h"
+#include "deliverer/nexthop/sts_cache.h"
 #include "deliverer/nexthop/tls_table.h"
 #include "common/delivery/replies/replies.h"
+#include "deliverer/shell/connect/conn.h"
 #include "deliverer/shell/connect/next_hop.h"
+#include "deliverer/shell/connect/policy_wait.h"
 #include "deliverer/shell/connect/sources.h"
 #include "deliverer/shell/connect/ways.h"
 #include "deliverer/shell/job.h"
 #include "deliverer/shell/worker_state.h"
+
+/* The lowest bits of a way. The second is never set, so no way equals DLV_WAY_UNDECIDED. */
+enum { WAY_PUBLIC_ONLY = 1, WAY_FLAG_BITS = 2 };
+
+struct sharing {
+    struct pr_slice site;
+    bool no_policy;  /* the domain is known to have no MTA-STS policy */
+    bool would_help; /* result: with that knowledge, the way would be shared with other domains */
+};
 
 struct ways {
     struct dlv_worker *worker;
@@ -101,16 +118,19 @@ static void add_table(uint64_t *h, const struct ways *w, const struct pr_conf_ro
 
 /* Adds one next hop. The policies and logins of mail exchangers belong to the domain. Domains of one site (the same
  * exchangers) without any of their own share connections, unless what each of them publishes counts. */
-static void add_hop(uint64_t *h, const struct ways *w, const struct pr_conf_route *hop, struct pr_slice domain, struct pr_slice site)
+static void add_hop(uint64_t *h, const struct ways *w, const struct pr_conf_route *hop, struct pr_slice domain, struct sharing *sharing)
 {
     const struct settings *s = w->set;
     struct pr_slice name = pr_config_hop_name(hop, domain);
     const struct pr_conf_credentials *credentials = pr_config_credentials(s->config, name);
     bool named;
     const struct pr_conf_tls *tls = pr_config_tls(s->config, name, &named);
-    bool shared = hop->kind == PR_ROUTE_MX && credentials == NULL && !named && pr_mail_is_site(site) && !pr_policy_by_dane(tls) &&
-                  !pr_policy_by_sts(tls);
-    *h = pr_hash(shared ? site : name, *h);
+    const struct pr_conf_tls used = hop->has_own ? pr_config_hop_policy(s->config, name, hop, PR_HOP_NO_LOGIN).tls : *tls;
+    bool alike = hop->kind == PR_ROUTE_MX && credentials == NULL && !named && pr_mail_is_site(sharing->site) &&
+                 !pr_policy_by_dane(&used);
+    bool shared = alike && (sharing->no_policy || !pr_policy_by_sts(&used));
+    sharing->would_help = sharing->would_help || (alike && !shared);
+    *h = pr_hash(shared ? sharing->site : name, *h);
     add_u64(h, (uint64_t)hop->kind << 1 | hop->implicit_tls);
     add_tls(h, tls);
     add_u64(h, named);
@@ -142,9 +162,32 @@ static void add_agent(uint64_t *h, const struct pr_config *c, const struct pr_co
     add_u64(h, hop->memory_bytes);
 }
 
-static uint64_t way_of(const struct ways *w, struct pr_slice key, struct pr_slice site, const struct dlv_dest *dest,
-                       const struct mail_envelope *envelope)
+/* A customer chooses the recipients, and may run their DNS. Our own domains take mail from anybody. */
+static bool is_public_only(const struct pr_config *c, const struct job *job)
 {
+    return pr_mail_signers_stored(job->envelope.signers).len > 0 &&
+           !pr_own_tenants_have(pr_conf_own_tenants(c), job->envelope.tenant) &&
+           pr_conf_domain_class(c, NULL, job->group.domain) == PR_DOMAIN_FOREIGN;
+}
+
+bool dlv_ways_allow_target(struct conn *c, struct dlv_verdict *ret)
+{
+    const struct in6_addr *to = &c->target.addr;
+    /* For loopback, delivery.refused_networks decides. */
+    if (c->hop->kind != PR_ROUTE_MX || (dlv_way_of_conn(&c->core) & WAY_PUBLIC_ONLY) == 0 ||
+        pr_address_is_public(to) || pr_address_is_loopback(to))
+        return true;
+    c->remote[0] = '\0'; /* the address may come from an internal name server */
+    *ret = dlv_verdict_own(MAIL_OUTCOME_PERM, MAIL_SCOPE_MESSAGE, MAIL_STAGE_CONNECT, "5.4.4",
+                           "the domain's host is in a private network, which this tenant's mail may not enter");
+    return false;
+}
+
+static uint64_t way_of(const struct ways *w, const struct job *job, struct sharing *sharing)
+{
+    const struct mail_envelope *envelope = &job->envelope;
+    const struct dlv_dest *dest = job->core.dest;
+    struct pr_slice key = job->key;
     enum dlv_wish wish = dlv_wish_of(w->set->config, envelope);
     struct pr_slice domain = pr_mail_key_domain(key);
     const struct settings *s = w->set;
@@ -154,17 +197,18 @@ static uint64_t way_of(const struct ways *w, struct pr_slice key, struct pr_slic
     size_t n;
     const struct pr_conf_route *others, *route = dlv_hops_of(c, key, dest, &others, &n);
     uint64_t h = w->general;
-    bool relayed = route->kind != PR_ROUTE_MX;
+    bool by_mx = route->kind == PR_ROUTE_MX, relayed = !by_mx;
     bool logs_in = pr_route_login_table(c, route) != NULL;
     add_u64(&h, pr_replies_mark(s->replies));
     if (source != NULL)
         add_source(&h, source->conf);
     add_u64(&h, (uint64_t)c->delivery.smtp_port << 2 | (uint64_t)c->delivery.ipv4 << 1 | c->delivery.ipv6);
-    add_hop(&h, w, route, domain, site);
+    add_hop(&h, w, route, domain, sharing);
     if (pr_route_kind(route)->agent)
         add_agent(&h, c, route);
     for (size_t i = 0; i < n; i++) {
-        add_hop(&h, w, &others[i], domain, site);
+        add_hop(&h, w, &others[i], domain, sharing);
+        by_mx = by_mx || others[i].kind == PR_ROUTE_MX;
         relayed = relayed || others[i].kind != PR_ROUTE_MX;
         logs_in = logs_in || pr_route_login_table(c, &others[i]) != NULL;
     }
@@ -174,9 +218,9 @@ static uint64_t way_of(const struct ways *w, struct pr_slice key, struct pr_slic
         add_u64(&h, (uint64_t)own->mode << 1 | own->tls_1_3);
     if (wish != DLV_WISH_NOTHING)
         add_u64(&h, wish);
-    if (wish >= DLV_WISH_VERIFIED && pr_mail_is_site(site))
+    if (wish >= DLV_WISH_VERIFIED && pr_mail_is_site(job->site))
         h = pr_hash(domain, h); /* each domain must vouch for the host */
-    return h;
+    return h << WAY_FLAG_BITS | (by_mx && is_public_only(c, job) ? WAY_PUBLIC_ONLY : 0);
 }
 
 /* A hash of the table of logins. Tables in the configuration are hashed by their lines; others may have changed with
@@ -200,7 +244,21 @@ static uint64_t way_of_job(void *data, const struct dlv_job *core)
 {
     const struct job *job = pr_container_of(core, const struct job, core);
     const struct ways *w = data;
-    return way_of(w, job->key, job->site, core->dest, &job->envelope);
+    bool may_ask = pr_mail_is_site(job->site) && pr_is_ascii(job->group.domain) && !w->worker->closing;
+    enum dlv_sts_outlook outlook = may_ask ? dlv_sts_outlook(w->worker->sts, job->group.domain) : DLV_STS_SOME;
+    struct sharing sharing = {.site = job->site, .no_policy = outlook == DLV_STS_NONE};
+    uint64_t way = way_of(w, job, &sharing);
+    if (!sharing.would_help || outlook == DLV_STS_SOME || core->phase != DLV_PHASE_READY)
+        return way;
+    dlv_policy_wait(w->worker, job, outlook == DLV_STS_STALLED);
+    return DLV_WAY_UNDECIDED;
+}
+
+void dlv_ways_decide(struct dlv_worker *worker, struct job *job, bool no_policy)
+{
+    struct sharing sharing = {.site = job->site, .no_policy = no_policy};
+    dlv_way_change(worker->lane, &job->core, way_of(dlv_lane_ways_data(worker->lane), job, &sharing));
+    dlv_worker_touch(worker);
 }
 
 static uint64_t mark_fallbacks(const struct pr_config *c, const struct pr_conf_route *r)

@@ -7,7 +7,10 @@
 #include "common/conf/delivery/policy.h"
 #include "common/mail/envelope.h"
 
+struct conn;
+struct dlv_verdict;
 struct dlv_worker;
+struct job;
 struct settings;
 struct pr_login;
 struct pr_log;
@@ -15,7 +18,7 @@ struct pr_log;
 /* What a message says about TLS for itself (RFC 8689). */
 enum dlv_wish {
     DLV_WISH_NOTHING,
-    DLV_WISH_OPTIONAL, /* TLS-Required: No, where TLS might be required */
+    DLV_WISH_OPTIONAL, /* TLS-Required: No */
     DLV_WISH_VERIFIED, /* a report about a message with REQUIRETLS: the host need not offer that */
     DLV_WISH_REQUIRETLS,
 };
@@ -29,6 +32,10 @@ struct security dlv_hop_security_as(struct settings *s, const struct security *b
 
 /* Call this when the worker has new settings: connections made with different ones take no further mail. */
 void dlv_ways_changed(struct dlv_worker *w);
+/* Ends the wait of a job whose way is undecided (policy_wait.h). */
+void dlv_ways_decide(struct dlv_worker *w, struct job *job, bool no_policy);
+/* False: c->target is in a private network, which the mail of this connection must stay out of. */
+bool dlv_ways_allow_target(struct conn *c, struct dlv_verdict *ret);
 /* True when a failure for this domain says nothing about the next hop, which others use as well: the next hop did not
  * meet this domain's own requirements, or other routes to it have other fallbacks. */
 bool dlv_ways_own_failure(const struct dlv_worker *w, struct pr_slice domain, const struct pr_conf_route *hop, bool at_tls);

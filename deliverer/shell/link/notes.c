@@ -30,8 +30,8 @@ static struct pr_link *leader(void *data, uint32_t shard, uint64_t *ret_term)
 
 struct dlv_notes *dlv_notes_new(struct dlv_worker *w)
 {
-    /* It waits longer than an election. The MTA-STS cache remembers answers itself. */
-    const struct pr_notes_options o = {.rules = {.entries_max = 64, .wait_ms = 10000, .again_ms = 500},
+    /* Mail waits meanwhile, also if only that shard is down. The MTA-STS cache remembers answers itself. */
+    const struct pr_notes_options o = {.rules = {.entries_max = 64, .wait_ms = 1500, .again_ms = 500},
                                        .n_shards = count_shards, .leader = leader, .data = w};
     struct dlv_notes *n = pr_new(struct dlv_notes);
     n->w = w;

@@ -4,6 +4,7 @@
 #include "common/mail/address.h"
 #include "deliverer/nexthop/site_provider.h"
 #include "deliverer/shell/connect/conn.h"
+#include "deliverer/shell/connect/policy_wait.h"
 #include "deliverer/shell/link/link.h"
 #include "deliverer/shell/worker_state.h"
 
@@ -87,6 +88,7 @@ void dlv_sites_find(struct dlv_worker *w, const struct wire_demand *d)
         if (dlv_addr_parse(d->find[i], &addr) != 0 && pr_mail_domain_ascii(d->find[i], &name) == 0) {
             (void)pr_resolver_forget_mx(w->resolver, pr_buf_slice(&name), FRESH_MS);
             (void)pr_resolver_mx(w->resolver, pr_buf_slice(&name), on_mx, q);
+            dlv_policy_look_ahead(w, pr_buf_slice(&name));
         } else {
             answer(q);
         }

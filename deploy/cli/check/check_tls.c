@@ -56,8 +56,7 @@ void cli_check_tls(const struct pr_config *c, struct pr_conf_errors *e)
     for (size_t i = 0; c->delivery.tls_table != NULL && i < c->n_tables; i++)
         if (c->tables[i].name != NULL && strcmp(c->tables[i].name, c->delivery.tls_table) == 0)
             pr_table_each(&c->tables[i], on_entry, &(struct lines){c, e, 0});
-    if (c->delivery.mta_sts.enabled || c->delivery.tls_reports.from != NULL)
-        check_curl(c, c->delivery.mta_sts.enabled ? "delivery.mta_sts.enabled" : "delivery.tls_reports.from", e);
+    check_curl(c, "delivery.mta_sts", e);
     if (c->delivery.tls_reports.from != NULL)
         check_signed(c, pr_slice_str(c->delivery.tls_reports.from), e);
 }

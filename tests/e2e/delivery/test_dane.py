@@ -220,11 +220,11 @@ def test_check_names_wrong_lines(w):
     assert r.returncode == 1 and (r.stdout + r.stderr).count("waits: ") == 1 and "mail for odd.example waits" in r.stdout + r.stderr
 
 
-def test_nothing_is_asked_unless_it_is_turned_on(box):
+def test_dane_and_reports_ask_nothing_unless_they_are_turned_on(box):
     box.start()
     box.submit()
     box.sink.one()
-    assert not [q for q in box.dns.queries if q[2].startswith(("_mta-sts", "_smtp", f"_{box.smtp_port}"))]
+    assert not [q for q in box.dns.queries if q[2].startswith(("_smtp", f"_{box.smtp_port}"))]
     box.write_config({"delivery": {"tls": "dane"}})
     r = Cli(box).run("config", "check")
     assert r.returncode == 1 and "delivery.dns.trusted" in r.stdout + r.stderr

@@ -59,7 +59,7 @@ class Web:
         self.requests, self.reports = [], []    # (host, path); JSON of the reports that were accepted
         self.lock = threading.Lock()
         web = self
-        context = server_context(*authority.issue("web.example"))
+        context = self.context = server_context(*authority.issue("web.example"))
         context.sni_callback = self._choose
 
         class Handler(http.server.BaseHTTPRequestHandler):
@@ -120,7 +120,7 @@ class World:
     def settings(self, **delivery):
         return {"queue": {"retry": ["1h"], "delay_warning": "0s"},
                 "delivery": {"tls": "dane", "dns": self.dns.settings, "tls_ca_file": self.authority.file,
-                             "mta_sts": {"enabled": True, "port": self.web.port}, **delivery}}
+                             "mta_sts": {"port": self.web.port, "timeout": "1m"}, **delivery}}
 
     def host(self, name, certificate=True, **kw):
         """A sink at that name. certificate: True for a good one, None for no TLS."""

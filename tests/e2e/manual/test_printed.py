@@ -118,7 +118,7 @@ def test_a_domain_whose_record_does_not_match(box):
         w.dns.set("_25._tcp.mx1.example.org", "TLSA", re.search(r"3 1 1 \w+", printed)[0])
         w.dns.txt("_smtp._tls.example.org", "v=TLSRPTv1; rua=mailto:tls@example.org")
         w.dns.publish()
-        settings = block("tls.md", "mta_sts: {enabled: true}").replace("127.0.0.1", f"'{w.dns.address}'")
+        settings = block("tls.md", "tls: dane").replace("127.0.0.1", f"'{w.dns.address}'")
         box.write_config(merge(yaml.safe_load(settings), {"delivery": {"smtp_port": 25}}))
         r = Cli(box).run("tls", "example.org")
     assert (r.stdout, r.returncode) == (printed, 5) and not host.all()

@@ -57,7 +57,7 @@ def test_aliases_and_exchangers(shared, cli):
                                               f"mx2.one.example [127.0.0.4]:{shared.smtp_port}, preference 20"]
     assert one["connections"] == [("3", f"limits[].connections, {line_of(shared, 'connections: 3')}")]
     assert one["rate"] == [("60 messages in 60 s", f"limits[].rate, {line_of(shared, 'rate: 60/min')}")]
-    assert one["tls"] == [("opportunistic", "delivery.tls, the default")]
+    assert one["tls"] == [("opportunistic", "delivery.tls, the default"), ("or stricter by MTA-STS: see `postrider tls`", None)]
     assert two["connections"][0] == ("40 (auto)", "limits[].connections, the default") and "rate" not in two
     assert one["now"] == [("Nothing waits, and none went there lately.", None)]
 

@@ -367,8 +367,9 @@ def test_deliverers_may_fetch_mta_sts_policies():
         policy = next(d for d in render(values) if d["kind"] == "NetworkPolicy" and d["metadata"]["name"].endswith("deliverer"))
         return [p["port"] for p in policy["spec"]["egress"][0]["ports"]]
 
-    sts, few = {"config": {"delivery": {"mta_sts": {"enabled": True}}}}, {"networkPolicy": {"delivererPorts": [25]}}
-    assert [ports(values).count(443) for values in ({}, sts, few, {**sts, **few})] == [1, 1, 0, 1]
+    sts, few = {"config": {"delivery": {"mta_sts": {"port": 8443}}}}, {"networkPolicy": {"delivererPorts": [25]}}
+    assert [ports(values).count(443) for values in ({}, sts, few, {**sts, **few})] == [1, 1, 1, 0]
+    assert 8443 in ports(sts)
 
 
 @needs_helm

@@ -128,8 +128,10 @@ static void say_tls(struct way *w, const struct pr_conf_route *hop, struct pr_sl
         fact(w, "tls", &by, "%s%s, as the policy for %.*s requires", mode, first, PR_SLICE_ARG(domain));
     else
         fact(w, "tls", &by, "%s%s", mode, first);
-    if (p.dane || pr_policy_by_dane(&p.tls) || (hop->kind == PR_ROUTE_MX && pr_policy_by_sts(&p.tls)) || w->config->delivery.tls_table != NULL)
+    if (p.dane || pr_policy_by_dane(&p.tls) || w->config->delivery.tls_table != NULL)
         fact(w, "tls", NULL, "DANE, MTA-STS or delivery.tls_table may change that: see `postrider tls %.*s`", PR_SLICE_ARG(domain));
+    else if (hop->kind == PR_ROUTE_MX && pr_policy_by_sts(&p.tls))
+        fact(w, "tls", NULL, "or stricter by MTA-STS: see `postrider tls`");
     pr_buf_fini(&by);
 }
 

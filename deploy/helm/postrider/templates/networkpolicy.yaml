@@ -130,10 +130,10 @@ spec:
         {{- end }}
         {{- $sts := dig "delivery" "mta_sts" dict (.Values.config | default dict) }}
         {{- $port := toString ($sts.port | default 443) }}
-        {{- if and $sts.enabled (not (has $port (toStrings .Values.networkPolicy.delivererPorts))) }}
+        {{- if not (has $port (toStrings .Values.networkPolicy.delivererPorts)) }}
         - {port: {{ $port }}}
         {{- end }}
-        {{- if contains "oauth2_file" (toJson .Values.config) }}
+        {{- if and (contains "oauth2_file" (toJson .Values.config)) (ne $port "443") }}
         - {port: 443}
         {{- end }}
     - to:
