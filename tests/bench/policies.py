@@ -16,9 +16,7 @@ import sys
 import tempfile
 import time
 
-sys.path.insert(
-    0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e")
-)
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "e2e"))
 
 from harness import netns
 from harness.box import Box, program
@@ -26,10 +24,7 @@ from harness.published import POLICY_PATH, Authority, Web
 from harness.tls import server_context
 from rig import Traffic, build, used_ms
 
-WORLDS = {
-    "shared": "d",
-    "own": "t",
-}  # mail exchangers -> first letter of the domains in bench_names
+WORLDS = {"shared": "d", "own": "t"}  # mail exchangers -> first letter of the domains in bench_names
 TARGET = 0.95
 
 
@@ -43,59 +38,30 @@ def run(options):
         box = stack.enter_context(contextlib.closing(Box("policies", sink=False)))
         authority = Authority(box.dir)
         web = stack.enter_context(contextlib.closing(Web(authority)))
-        context = server_context(
-            *authority.issue(*(f"mta-sts.{letter}{n}.example" for n in numbers))
-        )
+        context = server_context(*authority.issue(*(f"mta-sts.{letter}{n}.example" for n in numbers)))
         web.context.sni_callback = lambda sock, *_: setattr(sock, "context", context)
         for n in numbers:
             text = "version: STSv1\r\nmode: enforce\r\nmx: *.example\r\nmax_age: 604800\r\n"
             web.pages[f"mta-sts.{letter}{n}.example", POLICY_PATH] = text
         pair = authority.issue("mx.example", *(f"m{n}.example" for n in numbers))
-        (tools / "sink.pem").write_text(
-            "".join(pathlib.Path(path).read_text() for path in pair)
-        )
+        (tools / "sink.pem").write_text("".join(pathlib.Path(path).read_text() for path in pair))
         os.environ["BENCH_TLS"] = str(tools / "sink.pem")
-        names = stack.enter_context(
-            subprocess.Popen([tools / "bench_names", "policies", str(options.every)])
-        )
+        names = stack.enter_context(subprocess.Popen([tools / "bench_names", "policies", str(options.every)]))
         stack.callback(names.terminate)
         traffic = Traffic(str(tools))
         traffic.argv[-1] = f"127.0.0.2:{box.smtp_port}"
         stack.enter_context(traffic)
-        delivery = {
-            "threads": 0,
-            "dns": {"servers": ["127.0.0.1:53"], "ttl_min": "5s"},
-            "tls_ca_file": authority.file,
-        }
-        box.start(
-            config={
-                "log": {"level": "info"},
-                "delivery": {**delivery, "mta_sts": {"port": web.port}},
-            }
-        )
+        delivery = {"threads": 0, "dns": {"servers": ["127.0.0.1:53"], "ttl_min": "5s"}, "tls_ca_file": authority.file}
+        box.start(config={"log": {"level": "info"}, "delivery": {**delivery, "mta_sts": {"port": web.port}}})
         traffic.deliver(box.listen_port, 100, size=options.size, domain="d1.example")
         before = used_ms(box.processes.values()).total()
         rate = traffic.deliver(
-            box.listen_port,
-            options.domains,
-            size=options.size,
-            domain=f"{letter}*{options.domains}.example",
+            box.listen_port, options.domains, size=options.size, domain=f"{letter}*{options.domains}.example"
         )
         time.sleep(1)
         ms = (used_ms(box.processes.values()).total() - before) / options.domains
-        connections = (
-            box.admin("deliverer").metrics().sum("postrider_delivery_connects_total")
-        )
-        print(
-            json.dumps(
-                {
-                    "rate": rate,
-                    "ms": ms,
-                    "connections": connections,
-                    "fetches": len(web.requests),
-                }
-            )
-        )
+        connections = box.admin("deliverer").metrics().sum("postrider_delivery_connects_total")
+        print(json.dumps({"rate": rate, "ms": ms, "connections": connections, "fetches": len(web.requests)}))
 
 
 def compare(options, world, tools):
@@ -103,22 +69,12 @@ def compare(options, world, tools):
     for turn in range(options.turns):
         for folder in list(runs)[:: -1 if turn % 2 else 1]:
             argv = [sys.executable, *sys.argv, "--run", world, "--tools", tools]
-            said = subprocess.check_output(
-                argv, env={**os.environ, "POSTRIDER_BIN": os.path.abspath(folder)}
-            )
+            said = subprocess.check_output(argv, env={**os.environ, "POSTRIDER_BIN": os.path.abspath(folder)})
             runs[folder].append(json.loads(said))
-    before, now = (
-        {key: statistics.median(r[key] for r in rs) for key in rs[0]}
-        for rs in runs.values()
-    )
+    before, now = ({key: statistics.median(r[key] for r in rs) for key in rs[0]} for rs in runs.values())
     for name, r in (("before", before), ("now", now)):
-        print(
-            f"{world:10} {name:7} {r['rate']:10.0f} {r['ms']:12.3f} {r['connections']:11.0f} {r['fetches']:8.0f}"
-        )
-    print(
-        f"{world:10} ratio   {now['rate'] / before['rate']:10.3f} {before['ms'] / now['ms']:12.3f}",
-        flush=True,
-    )
+        print(f"{world:10} {name:7} {r['rate']:10.0f} {r['ms']:12.3f} {r['connections']:11.0f} {r['fetches']:8.0f}")
+    print(f"{world:10} ratio   {now['rate'] / before['rate']:10.3f} {before['ms'] / now['ms']:12.3f}", flush=True)
     return now["rate"] >= TARGET * before["rate"]
 
 
@@ -127,9 +83,7 @@ def main():
     parser.add_argument("before")
     parser.add_argument("now", nargs="?", default=os.path.dirname(program("postrider")))
     parser.add_argument("--domains", type=int, default=10000)
-    parser.add_argument(
-        "--every", type=int, default=200, help="one in so many domains has a policy"
-    )
+    parser.add_argument("--every", type=int, default=200, help="one in so many domains has a policy")
     parser.add_argument("--size", type=int, default=20000, help="of a message")
     parser.add_argument("--turns", type=int, default=5)
     parser.add_argument("--exchangers", nargs="+", choices=WORLDS, default=list(WORLDS))

@@ -21,25 +21,16 @@ class Hoster:
         box.dns.zone(f"{HOST} A {self.sink.host}")
 
     def start(self, threads=1, **mta_sts):
-        delivery = {
-            "tls_ca_file": self.web.authority.file,
-            "mta_sts": {"port": self.web.port, **mta_sts},
-        }
+        delivery = {"tls_ca_file": self.web.authority.file, "mta_sts": {"port": self.web.port, **mta_sts}}
         limits = [{"destination": "*", "connections": 2, "timeouts": {"idle": "1m"}}]
-        self.box.start(
-            config={"delivery": {**delivery, "threads": threads}, "limits": limits}
-        )
+        self.box.start(config={"delivery": {**delivery, "threads": threads}, "limits": limits})
 
     def domain(self, name, enforces=False, before=lambda: None):
         """Returns an address there. before: called when the policy is fetched."""
         self.box.dns.mx(name, (10, HOST))
         if enforces:
-            self.box.dns.zone(
-                f'_mta-sts.{name} TXT "v=STSv1; id=1"\nmta-sts.{name} A 127.0.0.1'
-            )
-            text = (
-                f"version: STSv1\r\nmode: enforce\r\nmx: {HOST}\r\nmax_age: 86400\r\n"
-            )
+            self.box.dns.zone(f'_mta-sts.{name} TXT "v=STSv1; id=1"\nmta-sts.{name} A 127.0.0.1')
+            text = f"version: STSv1\r\nmode: enforce\r\nmx: {HOST}\r\nmax_age: 86400\r\n"
             self.web.pages[f"mta-sts.{name}", POLICY_PATH] = lambda: (before(), text)[1]
         return f"user@{name}"
 
@@ -66,14 +57,9 @@ def test_domains_without_a_policy_share_connections(hoster):
 
 
 @pytest.mark.parametrize("slow", [0, 0.5], ids=["known", "awaited"])
-def test_an_open_connection_in_clear_takes_no_mail_of_a_domain_with_a_policy(
-    hoster, slow
-):
+def test_an_open_connection_in_clear_takes_no_mail_of_a_domain_with_a_policy(hoster, slow):
     hoster.start()
-    neighbour, bank = (
-        hoster.domain("neighbour.example"),
-        hoster.domain("bank.example", enforces=True),
-    )
+    neighbour, bank = hoster.domain("neighbour.example"), hoster.domain("bank.example", enforces=True)
     hoster.box.dns.rules["_mta-sts.bank.example"] = Rule(delay=slow)
     assert not hoster.deliver(neighbour).session.tls
     hoster.box.submit(bank)

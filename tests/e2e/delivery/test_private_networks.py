@@ -21,14 +21,7 @@ def network():
         pytest.skip(why)
     with contextlib.closing(netns.Network([])):
         for address in (PRIVATE, PRIVATE_6, PUBLIC):
-            netns.ip(
-                "address",
-                "add",
-                address,
-                "dev",
-                "lo",
-                *(["nodad"] if ":" in address else []),
-            )
+            netns.ip("address", "add", address, "dev", "lo", *(["nodad"] if ":" in address else []))
         yield
 
 
@@ -44,15 +37,11 @@ def service(network):
             box.dns.mx(f"{name}.example", (10, "mx.inside.example"))
         box.dns.zone(f"mx.inside.example A {PRIVATE}")
         box.dns.mx("six.example", (10, "mx.six.example", PRIVATE_6))
-        box.dns.mx(
-            "both.example", (10, "mx.inside.example"), (20, "mx.both.example", PUBLIC)
-        )
+        box.dns.mx("both.example", (10, "mx.inside.example"), (20, "mx.both.example", PUBLIC))
         settings = {
             "ingress": {"relay_domains": ["relayed.example"]},
             "customers": {"own_tenants": ["ours"]},
-            "routes": [
-                {"domain": "routed.example", "via": f"[{PRIVATE}]:{box.smtp_port}"}
-            ],
+            "routes": [{"domain": "routed.example", "via": f"[{PRIVATE}]:{box.smtp_port}"}],
         }
         s = customer_account.start(box, settings)
         s.customer = customer_account.Account(s, "customer")
@@ -73,11 +62,7 @@ def test_a_customers_mail_stays_out_while_the_operators_enters(service, domain):
 
 def test_what_the_operator_has_opened(service):
     ours = customer_account.Account(service, "ours")
-    for account, domain in (
-        (service.customer, "routed"),
-        (service.customer, "relayed"),
-        (ours, "inside"),
-    ):
+    for account, domain in ((service.customer, "routed"), (service.customer, "relayed"), (ours, "inside")):
         assert account.send("smtp", [f"open@{domain}.example"]) == "ok"
         service.box.inside.one(f"open@{domain}.example")
 
@@ -98,14 +83,9 @@ def server(host, tls=None, greeting=b""):
     def serve():
         with contextlib.suppress(OSError):
             while connection := listener.accept()[0]:
-                with contextlib.suppress(OSError), connection:
-                    with (
-                        tls.wrap_socket(connection, server_side=True)
-                        if tls
-                        else connection as c
-                    ):
-                        c.sendall(greeting)
-                        heard.append(c.recv(9999))
+                with contextlib.suppress(OSError), tls.wrap_socket(connection, True) if tls else connection as c:
+                    c.sendall(greeting)
+                    heard.append(c.recv(9999))
 
     with socket.create_server((host, 0)) as listener:
         thread = threading.Thread(target=serve)
@@ -115,45 +95,24 @@ def server(host, tls=None, greeting=b""):
         thread.join()
 
 
-LDAP = {
-    "type": "ldap",
-    "user": "cn=mail",
-    "query": "(mail=%s)",
-    "ldap": {"base": "dc=example"},
-}
+LDAP = {"type": "ldap", "user": "cn=mail", "query": "(mail=%s)", "ldap": {"base": "dc=example"}}
 REDIS = {"type": "redis", "query": "GET %s"}
 HTTP = {"type": "http"}
 
 
 def ask(directory, table, url, **more):
-    table = {
-        "name": "t",
-        "servers": [url],
-        "password": PASSWORD,
-        "timeout": "1s",
-        **table,
-        **more,
-    }
+    table = {"name": "t", "servers": [url], "password": PASSWORD, "timeout": "1s", **table, **more}
     return Tables(directory, [table]).fails("t", "ann@example.com")
 
 
 @pytest.mark.parametrize(
-    "table,url",
-    [(LDAP, "ldap://{}"), (REDIS, "{}"), (HTTP, "http://{}/%s")],
-    ids=["ldap", "redis", "http"],
+    "table,url", [(LDAP, "ldap://{}"), (REDIS, "{}"), (HTTP, "http://{}/%s")], ids=["ldap", "redis", "http"]
 )
 def test_no_password_crosses_the_network_in_clear(tmp_path, table, url):
-    for host, more, is_sent in (
-        (PRIVATE, {}, False),
-        (PRIVATE, {"tls": "none"}, True),
-        ("127.0.0.1", {}, True),
-    ):
+    for host, more, is_sent in ((PRIVATE, {}, False), (PRIVATE, {"tls": "none"}, True), ("127.0.0.1", {}, True)):
         with server(host) as (port, heard):
             said = ask(tmp_path, table, url.format(f"{host}:{port}"), **more)
-        assert (PASSWORD.encode() in b"".join(heard), "password" in said) == (
-            is_sent,
-            not is_sent,
-        ), said
+        assert (PASSWORD.encode() in b"".join(heard), "password" in said) == (is_sent, not is_sent), said
 
 
 def test_ldaps_is_verified_even_on_loopback(tmp_path):
@@ -163,11 +122,7 @@ def test_ldaps_is_verified_even_on_loopback(tmp_path):
         ("other.example", {"tls_ca": ours.file}, False),
         ("localhost", {"tls_ca": ours.file}, True),
     ):
-        names = (
-            [name, socket.getfqdn(), socket.gethostname()]
-            if name == "localhost"
-            else [name]
-        )  # for libldap
+        names = [name, socket.getfqdn(), socket.gethostname()] if name == "localhost" else [name]  # for libldap
         with server("127.0.0.1", server_context(*ours.issue(*names))) as (port, heard):
             said = ask(tmp_path, LDAP, f"ldaps://localhost:{port}", **more)
         assert (PASSWORD.encode() in b"".join(heard)) == is_sent, said
@@ -177,33 +132,18 @@ def test_postgresql_gets_no_login_without_tls(tmp_path):
     table = {"type": "pgsql", "user": "postfix", "query": "SELECT '%s'"}
     for url in ("{}", "postgresql://{}/mail"):
         with server(PRIVATE, greeting=b"N") as (port, heard):
-            assert "SSL was required" in ask(
-                tmp_path, table, url.format(f"{PRIVATE}:{port}")
-            )
+            assert "SSL was required" in ask(tmp_path, table, url.format(f"{PRIVATE}:{port}"))
         assert heard and b"postfix" not in b"".join(heard)
 
 
 @pytest.mark.parametrize("mode", ["opportunistic", "required"])
 def test_a_relays_own_policy_does_not_waive_verification(mode):
     with contextlib.closing(Box("relay-login")) as box:
-        relay = box.new_sink(
-            host=PRIVATE, tls=server_context(*Authority(box.dir).issue("relay.example"))
-        )
+        relay = box.new_sink(host=PRIVATE, tls=server_context(*Authority(box.dir).issue("relay.example")))
         hop = f"[{PRIVATE}]:{relay.port}"
-        delivery = {
-            "credentials_table": "logins",
-            "tls_policies": [{"destination": hop, "mode": mode}],
-        }
-        tables = [
-            {"name": "logins", "type": "inline", "entries": [f"{hop} us:{PASSWORD}"]}
-        ]
-        box.start(
-            config={
-                "routes": [{"domain": "*", "via": hop}],
-                "delivery": delivery,
-                "tables": tables,
-            }
-        )
+        delivery = {"credentials_table": "logins", "tls_policies": [{"destination": hop, "mode": mode}]}
+        tables = [{"name": "logins", "type": "inline", "entries": [f"{hop} us:{PASSWORD}"]}]
+        box.start(config={"routes": [{"domain": "*", "via": hop}], "delivery": delivery, "tables": tables})
         (record,) = box.log("deliverer").wait("delivery", id=box.submit())
         assert record["status"] == "deferred" and "self-signed" in record["reply"]
 
@@ -211,17 +151,8 @@ def test_a_relays_own_policy_does_not_waive_verification(mode):
 def test_a_proxy_on_the_internet_gets_no_password():
     with contextlib.closing(Box("proxy-login")) as box, server(PUBLIC) as (port, heard):
         box.dns.zone(f"proxy.test.example A {PUBLIC}")
-        proxy = {
-            "address": f"proxy.test.example:{port}",
-            "login": "us",
-            "password": PASSWORD,
-        }
+        proxy = {"address": f"proxy.test.example:{port}", "login": "us", "password": PASSWORD}
         sources = [{"name": "out", "ipv4": PUBLIC, "proxy": proxy}]
-        box.start(
-            config={
-                "sources": sources,
-                "pools": [{"name": "default", "sources": ["out"]}],
-            }
-        )
+        box.start(config={"sources": sources, "pools": [{"name": "default", "sources": ["out"]}]})
         assert "in clear" in box.log("deliverer").wait("proxy_failed")[0]["reason"]
         assert not heard

@@ -11,12 +11,7 @@ ALICE, SECRET = "alice@src.example", "seven dwarfs"
 TOKENS = {
     "good-token": {"active": True, "username": ALICE, "scope": "smtp mail"},
     "other-scope": {"active": True, "username": ALICE, "scope": "x"},
-    "for-us": {
-        "active": True,
-        "username": ALICE,
-        "scope": "smtp",
-        "aud": ["account", "postrider"],
-    },
+    "for-us": {"active": True, "username": ALICE, "scope": "smtp", "aud": ["account", "postrider"]},
     "for-others": {"active": True, "username": ALICE, "scope": "smtp", "aud": "wiki"},
     "old": {"active": True, "username": ALICE, "scope": "smtp", "exp": 1},
     "revoked": {"active": False},
@@ -27,12 +22,8 @@ class Provider(BaseHTTPRequestHandler):
     """The endpoint for token introspection (RFC 7662)."""
 
     def do_POST(self):
-        form = urllib.parse.parse_qs(
-            self.rfile.read(int(self.headers["Content-Length"])).decode()
-        )
-        known = self.headers.get("Authorization") == "Basic " + b64(
-            "postrider:client-secret"
-        )
+        form = urllib.parse.parse_qs(self.rfile.read(int(self.headers["Content-Length"])).decode())
+        known = self.headers.get("Authorization") == "Basic " + b64("postrider:client-secret")
         body = json.dumps(TOKENS.get(form["token"][0], {"active": False})).encode()
         self.send_response(200 if known else 401)
         self.send_header("Content-Length", str(len(body)))
