@@ -107,6 +107,7 @@ def postrider_config(path, needs, program):
     out = f"{RUN}/{os.path.basename(path).removesuffix('.yaml')}-{'-'.join(needs)}.yaml"
     with open(out, "w", encoding="utf-8") as f:
         yaml.safe_dump(config, f, sort_keys=False)
+    shutil.rmtree(out + ".cluster", ignore_errors=True)  # or it would wait for the queue of the last run
     return out
 
 

@@ -145,6 +145,7 @@ def test_the_schedule_and_a_claim(box):
     taken = [b["taken_ms"] for b in cli.json("backup", "list")]
     assert taken[1] - taken[0] >= 60000, "a restart does not make one due"
     lose_disk(box)
+    cli.ok("queue", "init")
     box.start()
     wait_until(lambda: "--claim" in problem(box), 60)
     cli.ok("backup", "now", "--claim")

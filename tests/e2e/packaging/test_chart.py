@@ -550,4 +550,5 @@ def test_back_from_a_backup(release):
     release.start_sink()
     release.start(first, "deliverer")
     release.wait_ready(first, "deliverer")
+    release.admin(first).post("/api/v2/suspensions", {"action": "resume", "destination": "*"})
     wait_until(lambda: release.admin(first).metrics().sum("postrider_queue_dequeued_total", reason="delivered") == 1, 60, release.logs)

@@ -104,7 +104,7 @@ def test_an_undo_and_a_repeat_send_one_copy_together(box):
     assert "brought back: 3 messages" in campaign.cli.run("backup", "undo", "--since", "10m").stdout
     campaign.save(people)
     assert campaign.send() == {"already": 4}
-    campaign.cli.ok("msg", "release", "--campaign", campaign.name, "--yes")
+    campaign.cli.ok("msg", "release", "--state", "held", "--yes")
     campaign.cli.ok("campaign", "resume", campaign.name)
     assert campaign.copies() == Counter(people)
 
