@@ -15,6 +15,7 @@ bool pr_credential_covers(const struct cust_credential *mine, const struct cust_
         if (pr_credential_confine(other, k) == k && pr_credential_confine(mine, k) != k)
             return false;
     return (mine->may_send || !other->may_send) && (mine->may_manage || !other->may_manage) &&
+           (pr_credential_reads_content(mine) || !pr_credential_reads_content(other)) &&
            (mine->limits.denied_marks & ~other->limits.denied_marks & CUST_MARK_CAMPAIGN) == 0 &&
            (mine->limits.protections & ~other->limits.protections) == 0;
 }

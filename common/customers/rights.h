@@ -29,6 +29,12 @@ static inline enum mail_class pr_credential_confine(const struct cust_credential
     return allowed ? wanted : pr_credential_class(c);
 }
 
+/* Messages and their subjects. A key in one application must not show the login codes that another has sent. */
+static inline bool pr_credential_reads_content(const struct cust_credential *c)
+{
+    return c->may_manage && !c->may_send;
+}
+
 /* May `mine` do everything that `other` may? */
 bool pr_credential_covers(const struct cust_credential *mine, const struct cust_credential *other);
 

@@ -19,6 +19,7 @@
 #include "common/conf/own_token.h"
 #include "common/conf/parse/lost.h"
 #include "common/customers/credential.h"
+#include "common/customers/rights.h"
 #include "common/http/workers.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
@@ -80,12 +81,13 @@ static bool is_cluster_token(struct node *n, const char *header)
     return ours != NULL && bearer_in(header).len > 0 && same_secret(bearer_in(header), ours);
 }
 
-static void caller_by_credential(const char *header, struct sched_api_caller *ret)
+static void caller_by_credential(struct node *n, const struct pr_http_request *req, struct sched_api_caller *ret)
 {
+    const struct cust_credential own = sched_tenant_credential(n, req);
     struct pr_slice id = {0};
-    (void)pr_credential_split(bearer_in(header), &id);
+    (void)pr_credential_split(sched_api_bearer(req), &id);
     ret->role = API_OPERATOR;
-    ret->content = true;
+    ret->content = pr_credential_reads_content(&own);
     pr_buf_clear(&ret->who);
     pr_buf_printf(&ret->who, "tenant %.*s (credential %.*s)", PR_SLICE_ARG(ret->tenant), PR_SLICE_ARG(id));
 }
@@ -178,7 +180,7 @@ void sched_api_caller(struct node *n, const struct pr_http_request *req, struct 
     *ret = (struct sched_api_caller){.role = API_OPEN, .tenant = sched_api_tenant(req)};
     ret->peer = pr_http_peer(req, &ret->who);
     if (ret->tenant.len > 0) {
-        caller_by_credential(header, ret);
+        caller_by_credential(n, req, ret);
     } else if (ret->peer == PR_HTTP_PEER_ROLE) { /* an operator's token does not count there */
         ret->wrong_token = header != NULL;
     } else if (is_cluster_token(n, header)) {
@@ -272,6 +274,8 @@ static bool refuse_caller(const struct sched_api_caller *c, const struct api_ope
                                          ": Authorization: Bearer TOKEN");
     else if (c->role < right->role)
         pr_http_error(out, 403, "role", "this requires the role %s", names[right->role]);
+    else if (c->tenant.len > 0)
+        pr_http_error(out, 403, "content", "a credential that may send cannot read mail: use one with may_send: false");
     else
         pr_http_error(out, 403, "content", "message content is available only through the unix socket, and with tokens that have "
                                            "content: true");

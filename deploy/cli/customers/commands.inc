@@ -9,7 +9,8 @@
 #define CREDENTIAL_FIELDS \
     "The fields are may_send=false, may_manage=false, class=bulk, classes=normal,bulk, may_set=class,campaign and\n" \
     "protections=unsubscribe_link,all_lists,bounces,suppressions. The last two may be none. An " \
-    "empty value resets a field.\n"
+    "empty value resets a field.\n" \
+    "Only a credential with may_send=false can read the subjects and content of its tenant's mail.\n"
 #define WEBHOOK_FIELDS \
     "The fields are url=URL, kinds=bounced,complained, paused=true, format=postrider|mailgun|sendgrid|listmonk,\n" \
     "batch_events=100, and basic_auth=@FILE (with USER:PASSWORD) or token=@FILE. An empty value " \

@@ -53,6 +53,7 @@ class Tenant:
         customers = Customers(c)
         made = customers.add_tenant(name, webhooks=[{"url": f"{c.hooks}/{word}", "paused": True}])
         self.secret, self.hook_secret = made["credentials"][0]["secret"], made["webhooks"][0]["secret"]
+        self.reader = customers.add_credential(name, "support", may_send=False)["secret"]
         customers.do("PUT", f"templates/{name}/default", {"text": word})
         domain = customers.verified_domain(name, f"{name}.example")
         self.public_key = next(r["value"] for r in domain["records"] if r["purpose"] == "dkim")[-100:-60]
@@ -83,7 +84,7 @@ class Tenant:
         return wait_until(lambda: api.ok(self.message(domain)), 30, "the ingress knows the domain")["messages"][0]["id"]
 
     def call(self, method, target, body=None, node="queue-1", secret=None):
-        admin = self.c.admin(node, secret or self.secret)
+        admin = self.c.admin(node, secret or (self.reader if "/content" in target else self.secret))
         text = None if body is None else json.dumps(body)
         headers = {"Content-Type": "application/json"}
         if "shards=" in target:  # only a request from another node may have it, but anybody can claim to be one
@@ -203,6 +204,15 @@ def belongings(c, t):
         customers.do("GET", "suppressions", tenant=t.name)["suppressions"],
         customers.do("GET", "log", tenant=t.name, event="deleted,bounced")["events"],
     )
+
+
+def test_a_credential_that_sends_reads_no_content(c):
+    t = c.acme
+    for node in c.nodes:
+        for secret, status, subject in ((t.secret, 403, None), (t.reader, 200, t.word)):
+            assert t.call("GET", f"/api/v2/messages/{t.waiting}/content", None, node, secret)[0] == status
+            found = json.loads(t.call("GET", f"/api/v2/mail?recipient={t.word}@dest.example", None, node, secret)[1])
+            assert {m["subject"] for m in found["mail"]} == {subject}
 
 
 def test_a_tenant_learns_only_why_its_own_mail_waits(c):

@@ -105,9 +105,10 @@ def test_a_new_proof_takes_a_domain_over(c):
     c.dns.remove(f"old._domainkey.{name}", "TXT")
     assert buyer.verify(name) == "verified"
     buyer.sends(name)
-    c.sink.one("buyer@dest.example")
+    assert dkim.verify(c.sink.one("buyer@dest.example").content, dnsfunc=lambda *_, **__: records[0]["value"].encode())
     Cli(c).ok("tenant", "resume", "seller")
-    assert dkim.verify(c.sink.one("seller@dest.example").content, dnsfunc=lambda *_, **__: records[0]["value"].encode())
+    wait_until(lambda: "no longer a verified domain" in json.dumps(seller.do("GET", "log", event="deferred")))
+    assert not c.sink.all("seller@dest.example")
     seller.sends(name, 403)
     assert seller.refusal("POST", "domains", {"name": name, **key}) == (403, "new_key_needed")
 
@@ -154,6 +155,7 @@ def test_a_customer_gains_no_rights(c):
     assert (app["classes"], app["protections"], app["may_manage"]) == (["bulk"], ["bounces"], False)
     for more in ({"class": "transactional"}, {"classes": None}, {"protections": []}):
         assert me.refusal("POST", "credentials", {"label": "more", **more}) == (403, "wider_rights")
+    assert me.refusal("POST", "credentials", {"label": "reader", "may_send": False}) == (403, "wider_rights")
     assert me.refusal("PATCH", "credentials/narrow/app", {"may_manage": True}) == (403, "operators_only")
     for method, body in (("PATCH", {"new_secret": True}), ("PUT", {"new_secret": True}), ("DELETE", None)):
         assert me.refusal(method, "credentials/narrow/wide", body) == (403, "wider_rights")

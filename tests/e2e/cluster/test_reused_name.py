@@ -89,9 +89,10 @@ def entries(site, address):
 
 def test_the_new_tenant_reads_nothing(site):
     assert leaks(site) == [] and site.events() == []
+    reader = Admin(site.dashboard, token=site.api.add_credential("shop", "reader", may_send=False)["secret"])
     for part in ("", "/content"):
         path = f"/api/v2/messages/{site.waiting}{part}"
-        assert (site.box.api.status_of(path), own(site).status_of(path)) == (200, 404)
+        assert (site.box.api.status_of(path), reader.status_of(path)) == (200, 404)
     assert own(site).get(f"/api/v2/messages/{site.waiting}/trace")["events"] == []
     assert own(site).get("/api/v2/balance")["accepted"] == 0
     (usage,) = own(site).get("/api/v2/usage")["usage"]

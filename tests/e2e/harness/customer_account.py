@@ -32,19 +32,20 @@ class Account:
     def __init__(self, service, name, **plan):
         self.service, self.box, self.name, self.domain = service, service.box, name, f"{name}.example"
         credentials = [{"classes": ["normal", "bulk"]}, {"label": "codes", "class": "transactional"}]
+        credentials.append({"label": "support", "may_send": False})
         made = service.api.add_tenant(name, credentials=credentials, **plan)
-        self.secret, self.codes = (c["secret"] for c in made["credentials"])
+        self.secret, self.codes, self.support = (c["secret"] for c in made["credentials"])
         service.api.verified_domain(name, self.domain)
 
-    def call(self, method, path, body=None, **query):
-        headers = {"Authorization": f"Bearer {self.secret}", "Content-Type": "application/json"}
+    def call(self, method, path, body=None, secret=None, **query):
+        headers = {"Authorization": f"Bearer {secret or self.secret}", "Content-Type": "application/json"}
         target = f"/api/v2/{path}?{urlencode(query)}"
         status, text, _ = self.box.admin().request(method, target, body and json.dumps(body), headers)
         assert status < 300, text
         return json.loads(text or "null")
 
     def find(self, recipient, **query):
-        return self.call("GET", "mail", recipient=recipient, **query)
+        return self.call("GET", "mail", secret=self.support, recipient=recipient, **query)
 
     def shows(self, recipient, *outcomes):
         """Waits until the search has exactly these, newest first, and returns its rows."""

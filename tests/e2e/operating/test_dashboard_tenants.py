@@ -278,7 +278,7 @@ def test_a_blocked_plan_and_the_search_for_an_address(page, box):
     shop.call("POST", "suppressions", {"action": "add", "addresses": [ann]})
 
     page.go(f"http://{web}/")
-    page.fill("token", shop.secret)
+    page.fill("token", shop.support)
     page.key("Enter", "\r")
     page.shows("#tenant-usage", "Only transactional mail is accepted")
     page.shows("#tenant-sending", f":{box.listen_port}")
