@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/alloc.h"
 #include "common/base/text.h"
 #include "common/conf/impl.h"
 #include "common/conf/own_token.h"
@@ -85,6 +86,19 @@ static void derive_forward(struct pr_config *c)
     }
 }
 
+/* With less, another deliverer would send a message again while its receiver may still answer. */
+static void derive_hold_time(struct pr_config *c)
+{
+    enum { BEFORE_DOT_MS = 5 * 60 * 1000 };
+    const struct conf_item *item = pr_conf_schema_find(&pr_conf_schema, "queue.hold_time");
+    if (pr_conf_origin_find(&conf_impl(c)->origins, item, NULL) != NULL)
+        return;
+    uint64_t dot_ms = c->delivery.dot_timeout_ms;
+    for (size_t i = 0; i < c->n_limits; i++)
+        dot_ms = PR_MAX(dot_ms, c->limits[i].timeouts.dot_ms);
+    c->queue.hold_time_ms = PR_MAX(c->queue.hold_time_ms, dot_ms + BEFORE_DOT_MS);
+}
+
 /* Sets values that are not given and depend on other items. */
 static void derive(struct pr_config *c)
 {
@@ -110,6 +124,7 @@ static void derive(struct pr_config *c)
         c->ingress.listeners[i].filtered |= c->ingress.listeners[i].kind == PR_LISTENER_IMPORT;
     derive_local(c);
     derive_forward(c);
+    derive_hold_time(c);
     pr_conf_milters_derive(c);
     pr_conf_cluster_lone(c);
     for (size_t i = 0; i < c->ingress.n_rates; i++)

@@ -37,7 +37,7 @@
     {.path = "queue.hold_time", .type = CONF_DURATION, FIELD(queue.hold_time_ms), .def = "15m", MS, .min = SECOND,
      .max = DAY,
      .help = "When a deliverer stops responding, its messages are given to another one after this time. It must exceed the longest "
-             "transaction, or mail is sent twice."},
+             "transaction, or mail is sent twice. The default grows to five minutes more than the longest timeouts.dot."},
     SECTION("queue.free_space", "Free space on the volume of data_dir."),
     {.path = "queue.free_space.low", .type = CONF_SIZE, FIELD(queue.free_space_low), .def = "1GiB", .min = MIB(1),
      .max = GIB(10240), .help = "Below this limit new mail is refused (452 4.3.1), while delivery continues."},
@@ -82,7 +82,8 @@
     {.path = "reports.notify", .type = CONF_CHOICE, .flags = CONF_F_LIST, FIELDS(queue.reports.notify, queue.reports.n_notify),
      .choices = "bounce|2bounce|delay", .def_help = "none",
      .help = "bounce, delay: the postmaster gets a copy of each such DSN, with only the original header. 2bounce: undeliverable mail "
-             "with the null sender goes to the postmaster instead of being dropped (Postfix: notify_classes)."},
+             "with the null sender goes to the postmaster instead of being dropped (Postfix: notify_classes). The postmaster "
+             "always gets the bounces for senders that may be forged, and hears of a lost bounce to a sender who reads no events."},
     {.path = "reports.postmaster", .type = CONF_STRING, FIELD(queue.reports.postmaster), .max = 254,
      .def_help = "postmaster at the first own domain, or at hostname",
      .help = "Who gets these notices. Aliases and routing tables apply to this address."},
