@@ -265,6 +265,7 @@ def test_a_suppression_survives_rotation_and_restore(b):
     shutil.rmtree(f"{b.dir}/data")
     cli.ok("restore", "--new-cluster", f"{b.dir}/backup")
     b.start()
+    cli.ok("dest", "resume", "*")
     assert WORD not in json.dumps(cli.json("suppress", "list"))
     assert_suppressed(b)
     cli.ok("suppress", "show", PERSON)
