@@ -339,7 +339,6 @@ struct pr_config {
         size_t n_tls_policies;
         char *tls_table; /* destination -> policy, for those without an entry; NULL: none */
         struct {
-            bool enabled;
             uint16_t port;
             uint64_t timeout_ms;
         } mta_sts;

@@ -61,7 +61,7 @@ delivery:
   # Next hops for all other mail, when its own hosts cannot be found or reached.
   # fallback_relays: ["[smtp.provider.example]:587"]
 
-  # A next hop with a login must have a valid certificate for its name. Set another policy for a destination here.
+  # TLS policies of destinations. A next hop with a login must have a valid certificate, whatever its mode.
   tls_policies:
     - destination: "[mail.internal.example]:25"
       mode: required

@@ -66,8 +66,8 @@ ingress:
     failure_delay: 1s
     failures_per_network: 30/h
     timeout: 30s
-    # What happens when a login uses an envelope sender that is not its own: off (nothing), warn (a log line), reject
-    # (553 5.7.1). A login that is an address may always use that address.
+    # What happens when a login uses an envelope sender that is not its own: warn (a log line), reject (553 5.7.1), or
+    # auto (reject, for logins that list senders). A login that is an address may always use that address.
     sender_login: reject
     logins:
       - login: alice@example.com

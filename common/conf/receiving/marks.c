@@ -30,6 +30,14 @@ struct principal pr_config_user(const struct pr_config *c, struct pr_slice login
     return p;
 }
 
+enum pr_sender_login pr_config_sender_login(const struct pr_config *c, const struct principal *p)
+{
+    if (c->ingress.auth.sender_login != PR_SENDER_LOGIN_AUTO)
+        return c->ingress.auth.sender_login;
+    bool lists = p->source == PRINCIPAL_USER && p->n_patterns > 0, has_rule = pr_config_limits_senders(c);
+    return lists && !has_rule ? PR_SENDER_LOGIN_REJECT : PR_SENDER_LOGIN_OFF;
+}
+
 void pr_conf_marks_header(const struct pr_config *c, const struct mail_envelope *e, bool any_tenant, struct pr_buf *out)
 {
     /* Mail that comes back without a class would bypass opt-outs. */

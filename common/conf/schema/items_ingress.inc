@@ -189,7 +189,7 @@
      .help = "File of users, made by `postrider passwd`. A changed file is reloaded."},
     {.path = "ingress.auth.dovecot", .type = CONF_HOSTPORT, FIELD(ingress.auth.dovecot),
      .help = "Dovecot's auth-client socket, instead of users (Postfix: smtpd_sasl_type=dovecot, smtpd_sasl_path). Over TCP the "
-             "passwords are not encrypted."},
+             "passwords are not encrypted, so the address must not be public."},
     {.path = "ingress.auth.tables", .type = CONF_STRING, .flags = CONF_F_LIST,
      FIELDS(ingress.auth.tables, ingress.auth.n_tables), .max = 64, .def_help = "none",
      .help = "Tables of users, instead of users and dovecot; the first that has the login decides. Types saslauthd, ldap_login and "
@@ -209,10 +209,11 @@
      .max = MINUTE, .help = "Delay of the reply to a failure; doubles with each failure in a connection."},
     {.path = "ingress.auth.timeout", .type = CONF_DURATION, FIELD(ingress.auth.timeout_ms), .def = "30s", MS, .min = 100,
      .max = 10 * MINUTE, .help = "Timeout for checking a login; then the client gets 454 4.7.0."},
-    {.path = "ingress.auth.sender_login", .type = CONF_ENUM, FIELD(ingress.auth.sender_login), .def = "off",
-     .choices = "off|warn|reject",
+    {.path = "ingress.auth.sender_login", .type = CONF_ENUM, FIELD(ingress.auth.sender_login), .def = "auto",
+     .choices = "off|warn|reject|auto",
      .help = "Action when a login uses an unauthorized envelope sender: warn logs it, reject answers 553 5.7.1. A login may use "
-             "the address equal to its name, those listed below, and <>."},
+             "the address equal to its name, those listed below, and <>. auto: reject for logins that list senders, "
+             "unless a sender_login_mismatch rule decides."},
     TABLE_NAMES("ingress.auth.sender_owners", ingress.auth.sender_owners,
                 "Tables of the logins that own a sender address, for sender_login and the owner_mismatch conditions (Postfix: "
                 "smtpd_sender_login_maps). Keys: user@example.com, user, or @example.com. Values: logins, separated by commas."),

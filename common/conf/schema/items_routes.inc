@@ -32,7 +32,7 @@
     {.path = "sources[].proxy.address", .type = CONF_HOSTPORT, SOURCE(proxy.address),
      .help = "Address of the proxy. A name is looked up in the DNS exactly as written, without search domains."},
     {.path = "sources[].proxy.login", .type = CONF_STRING, SOURCE(proxy.login), .max = 255, .def_help = "none",
-     .help = "Login name at a SOCKS5 proxy (RFC 1929). Name and password are sent unencrypted."},
+     .help = "Login name at a SOCKS5 proxy (RFC 1929). It is not encrypted, so the proxy's address must not be public."},
     {.path = "sources[].proxy.password", .type = CONF_SECRET, SOURCE(proxy.password), .help = "Password for this login."},
     SECTION("sources[].warmup", "IP warm-up: the number of messages that a new source may send each day. The "
                                 "rest uses other sources of its pool, or waits for the next day."),

@@ -38,7 +38,8 @@ static void conclude(struct check_context *x)
 {
     struct pr_access_run **run = x->state;
     enum pr_access_then said = *run == NULL ? PR_THEN_AUTO : pr_access_result(*run)->then;
-    enum ing_sender_login rule = (enum ing_sender_login)x->policy->config->ingress.auth.sender_login;
+    const struct principal p = ing_check_principal(x);
+    enum ing_sender_login rule = (enum ing_sender_login)pr_config_sender_login(x->policy->config, &p);
     struct pr_slice login = ing_session_login(x->session);
     stop(x);
     x->found.sender_is_own = x->found.sender_is_own || said == PR_THEN_PERMIT;

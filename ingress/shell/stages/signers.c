@@ -1,11 +1,14 @@
 #include "ingress/shell/stages/signers.h"
 
+#include "common/conf/receiving/principal.h"
 #include "common/mail/mime/signers.h"
 
 void ing_signers_of(const struct pr_config *c, const struct principal *p, struct pr_slice tenant,
                     struct pr_slice own_sender, struct pr_buf *out)
 {
-    bool limited = p->source == PRINCIPAL_USER ? pr_config_limits_senders(c) : p->n_patterns > 0;
+    bool limited = p->source == PRINCIPAL_USER
+                       ? pr_config_limits_senders(c) || pr_config_sender_login(c, p) == PR_SENDER_LOGIN_REJECT
+                       : p->n_patterns > 0;
     if (!limited && pr_slice_eq_str(tenant, "default"))
         return;
     /* A client who may name any tenant is the operator's own. */

@@ -18,7 +18,7 @@ from harness.inject import Api, new_token
 PASSWORD = "a password of the test"
 
 
-def start(box, sender_login, milter, scanner):
+def start(box, milter, scanner, **auth):
     box.keys = Keys(box)
     box.keys.new("e1", "shop.example", "ed25519")
     box.keys.new("e1", "bank.example", "ed25519")
@@ -26,7 +26,8 @@ def start(box, sender_login, milter, scanner):
     box.keys.new("e1", "test.example", "ed25519")
     box.token, box.http_port = new_token(box, "app", "shop", "@shop.example"), free_port()
     box.open_token, box.shop_port = new_token(box, "open", "shop"), free_port()
-    users.add(box, os.path.join(box.dir, "users"), "shop", PASSWORD)
+    for login in ("shop", "unlisted"):
+        users.add(box, os.path.join(box.dir, "users"), login, PASSWORD)
     rules = os.path.join(box.dir, "header_checks")
     with open(rules, "w", encoding="ascii") as f:
         f.write(f"/^Subject: scan/ FILTER smtp:[127.0.0.1]:{scanner.port}\n")
@@ -66,7 +67,7 @@ def start(box, sender_login, milter, scanner):
                         "trusted_networks": ["127.0.0.1"],
                     },
                 ],
-                "auth": {"users": os.path.join(box.dir, "users"), "sender_login": sender_login, "logins": logins},
+                "auth": {"users": os.path.join(box.dir, "users"), "logins": logins, **auth},
                 "http": {"address": f"127.0.0.1:{box.http_port}", "tokens": os.path.join(box.dir, "tokens")},
                 "checks": {"header": [rules]},
                 "milters": [{"name": "m", "address": milter.address}],
@@ -80,7 +81,7 @@ def served():
     box = Box("signing")
     try:
         with Milter() as box.milter, Filter(free_port()) as box.scanner:
-            start(box, "reject", box.milter, box.scanner)
+            start(box, box.milter, box.scanner, sender_login="reject")
             yield box
     finally:
         box.close()
@@ -169,12 +170,23 @@ def test_a_tenants_listener_and_its_token_without_senders(site, domain, expected
 def test_without_a_limit_on_senders(box):
     """The login may use any address, but a domain that is given to another tenant stays that tenant's."""
     with Milter() as milter, Filter(free_port()) as scanner:
-        start(box, "warn", milter, scanner)
+        start(box, milter, scanner, sender_login="warn")
         for domain, expected in (("bank.example", []), ("mail.bank.example", []), ("test.example", ["test.example"])):
             assert (
                 signers(box, as_shop(box, f"{domain}@dest.example", mail(sender="a@" + domain), "a@" + domain))
                 == expected
             )
+
+
+def test_by_default_a_login_keeps_to_the_senders_that_it_lists(box):
+    with Milter() as milter, Filter(free_port()) as scanner:
+        start(box, milter, scanner)
+        assert signers(box, as_shop(box, "own@dest.example", mail(sender="news@shop.example"))) == ["shop.example"]
+        assert signers(box, as_shop(box, "from@dest.example", mail(sender="a@test.example"))) == []
+        for login, code in (("shop", 553), ("unlisted", 250)):
+            with Smtp(box.address) as c:
+                c.expect("AUTH PLAIN " + users.plain(login, PASSWORD), 235)
+                c.expect("MAIL FROM:<a@test.example>", code)
 
 
 @pytest.mark.parametrize("lines", [1, 3000, 15000])

@@ -300,7 +300,8 @@ static const struct row rows[] = {
      {"no mail leaves from the source a: it is in no pool", "warning: the pool empty has no sources: its mail waits"}},
     {HOST "limits: [{destination: \"[127.0.0.1]:24\"}]\nroutes: [{domain: a.b, via: \"[127.0.0.1]:24\"}]\n", 0, true, {NULL}},
     /* what has no effect */
-    {HOST "ingress: {auth: {logins: [{login: a, senders: [a@b.example]}]}}\n", 1, true, {"a login may use any sender"}},
+    {HOST "ingress: {auth: {logins: [{login: a, senders: [a@b.example]}]}}\n", 0, true, {NULL}},
+    {HOST "ingress: {auth: {logins: [{login: a, senders: [a@b.example]}], sender_login: off}}\n", 1, true, {"a login may use any sender"}},
     {HOST "ingress: {auth: {logins: [{login: \"a@b\u00fccher.example\"}, {login: a@XN--bcher-kva.example}]}}\n", 1, true,
      {"the entry of line 2 means the same"}},
     {HOST "ingress: {rates: [{by: sender_domain, match: EXAMPLE.com, limit: bytes, rate: 1GiB/h}, {by: sender_domain, limit: bytes, match: example.com, "

@@ -194,7 +194,7 @@ static void run_mail(struct explain *x)
     if (pr_conf_listener_auth(x->listener) == PR_LISTENER_AUTH_REQUIRED)
         always(x, "auth_required", login.len == 0, 530, "5.7.0", "Authentication required");
     (void)run_stage(x, PR_ACCESS_MAIL);
-    if (x->config->ingress.auth.sender_login == PR_SENDER_LOGIN_REJECT && login.len > 0)
+    if (pr_config_sender_login(x->config, &user) == PR_SENDER_LOGIN_REJECT && login.len > 0)
         run_sender_login(x);
 }
 
