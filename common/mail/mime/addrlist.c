@@ -200,3 +200,22 @@ int pr_mail_addrlist_next(struct pr_slice *in, struct pr_buf *ret_address, struc
     }
     return PR_ENOTFOUND;
 }
+
+int pr_mail_addrlist_recipient(struct pr_slice *in, struct pr_buf *ret_address, struct pr_buf *ret_name)
+{
+    struct pr_slice s = *in;
+    while (s.len > 0 && (pr_is_space(s.ptr[0]) || s.ptr[0] == ','))
+        s = pr_slice_from(s, 1);
+    size_t n = 0;
+    while (n < s.len && !pr_is_space(s.ptr[n]) && strchr("\"(<,;:", s.ptr[n]) == NULL)
+        n++;
+    struct pr_slice word = pr_slice_head(s, n);
+    size_t at = pr_slice_find(word, '@');
+    PR_TRY(pr_mail_addrlist_next(in, ret_address, ret_name));
+    /* The word is in the name, with more behind it. Alone it is how programs write an address that has no name. */
+    if (at == 0 || at == SIZE_MAX || ret_name->len <= n || !pr_slice_starts(pr_buf_slice(ret_name), word) ||
+        pr_slice_ieq(word, pr_buf_slice(ret_address)))
+        return PR_OK;
+    *in = pr_slice_from(s, n);
+    return pr_mail_addrlist_next(&word, ret_address, ret_name);
+}

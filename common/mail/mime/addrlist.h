@@ -13,5 +13,7 @@
 /* Takes the next mailbox from *in. PR_ENOTFOUND: no more. PR_EPARSE: a quote, comment or bracket is not closed.
  * Overwrites both buffers, which must differ: address without <>, name decoded from its quotes (or from a comment), perhaps empty. */
 PR_MUST_USE int pr_mail_addrlist_next(struct pr_slice *in, struct pr_buf *ret_address, struct pr_buf *ret_name);
+/* The same for recipients, of whom none may be taken for a name: `ann@a.example Bob <bob@b.example>` is two. */
+PR_MUST_USE int pr_mail_addrlist_recipient(struct pr_slice *in, struct pr_buf *ret_address, struct pr_buf *ret_name);
 
 #endif

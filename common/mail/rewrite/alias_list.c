@@ -45,6 +45,23 @@ static size_t find_angle(struct pr_slice s)
     return SIZE_MAX;
 }
 
+/* A name has no unquoted address, except the one that follows it. So `ann@a.example Bob <bob@b.example>` is two
+ * members, although Postfix drops the first. */
+static bool is_name(struct pr_slice text, struct pr_slice rest)
+{
+    struct pr_slice address = pr_text_trim(pr_slice_head(rest, pr_slice_find(rest, '>')));
+    while ((text = skip_between(text)).len > 0) {
+        size_t n = 0;
+        bool has_at = false;
+        for (; n < text.len && !is_between(text.ptr[n]); n = skip_one(text, n))
+            has_at = has_at || (text.ptr[n] == '@' && n > 0);
+        if (has_at && !pr_slice_ieq(pr_slice_head(text, n), address))
+            return false;
+        text = pr_slice_from(text, n);
+    }
+    return true;
+}
+
 static struct pr_slice after_quote(struct pr_slice s) { return pr_slice_from(s, s.len > 0 && s.ptr[0] == '"'); }
 
 enum mail_alias_kind pr_mail_alias_kind(struct pr_slice member)
@@ -86,7 +103,7 @@ struct pr_slice pr_mail_alias_next(struct pr_slice *value)
 {
     struct pr_slice s = skip_between(*value), word;
     size_t n = 0, open = pr_mail_alias_kind(s) != MAIL_ALIAS_ADDRESS ? SIZE_MAX : find_angle(s);
-    if (open != SIZE_MAX) {
+    if (open != SIZE_MAX && is_name(pr_slice_head(s, open), pr_slice_from(s, open + 1))) {
         struct pr_slice inside = pr_slice_from(s, open + 1);
         size_t close = pr_slice_find(inside, '>');
         word = pr_text_trim(pr_slice_head(inside, close));
@@ -96,7 +113,7 @@ struct pr_slice pr_mail_alias_next(struct pr_slice *value)
     bool command = pr_slice_starts(s, PR_SLICE_LIT("|")) && !pr_slice_starts(s, PR_SLICE_LIT("|\""));
     if (pr_slice_istarts(s, INCLUDE))
         n = s.len - skip_between(pr_slice_from(s, INCLUDE.len)).len;
-    while (n < s.len && (command ? s.ptr[n] != ',' : !is_between(s.ptr[n]) && s.ptr[n] != '('))
+    while (n < s.len && (command ? s.ptr[n] != ',' : !is_between(s.ptr[n]) && s.ptr[n] != '(' && n != open))
         n = skip_one(s, n);
     word = pr_slice_head(s, n);
     *value = pr_slice_from(s, n);

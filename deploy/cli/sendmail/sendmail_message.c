@@ -96,7 +96,7 @@ static int list_recipients(struct draft *d, struct pr_slice list, const char *wh
 {
     struct pr_buf address = {0}, name = {0};
     int rc, code = 0;
-    while (code == 0 && (rc = pr_mail_addrlist_next(&list, &address, &name)) != PR_ENOTFOUND) {
+    while (code == 0 && (rc = pr_mail_addrlist_recipient(&list, &address, &name)) != PR_ENOTFOUND) {
         if (rc == PR_OK && (cli_sendmail_add_recipient(d->m, d->origin->domain, pr_buf_slice(&address)) ||
                             add_words(d, pr_buf_slice(&address))))
             continue;

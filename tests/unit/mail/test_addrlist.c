@@ -8,13 +8,13 @@
 #include "common/mail/mime/addrlist.h"
 
 /* All of a list as "address|name;"; "!" at the end: malformed. */
-static void read_all(const char *list, struct pr_buf *out)
+static void read_all(int (*next)(struct pr_slice *, struct pr_buf *, struct pr_buf *), const char *list, struct pr_buf *out)
 {
     struct pr_slice in = pr_slice_str(list);
     struct pr_buf address = {NULL, 0, 0}, name = {NULL, 0, 0};
     int rc;
     pr_buf_clear(out);
-    while ((rc = pr_mail_addrlist_next(&in, &address, &name)) == PR_OK)
+    while ((rc = next(&in, &address, &name)) == PR_OK)
         pr_buf_printf(out, "%.*s|%.*s;", PR_SLICE_ARG(pr_buf_slice(&address)), PR_SLICE_ARG(pr_buf_slice(&name)));
     if (rc != PR_ENOTFOUND)
         pr_buf_char(out, '!');
@@ -62,7 +62,7 @@ static void test_lists(void **state)
     struct pr_buf got = {NULL, 0, 0};
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        read_all(cases[i].list, &got);
+        read_all(pr_mail_addrlist_next, cases[i].list, &got);
         if (!pr_slice_eq_str(pr_buf_slice(&got), cases[i].want))
             print_error("%s\n  is   %s\n  want %s\n", cases[i].list, pr_buf_cstr(&got), cases[i].want);
         assert_true(pr_slice_eq_str(pr_buf_slice(&got), cases[i].want));
@@ -70,8 +70,26 @@ static void test_lists(void **state)
     pr_buf_fini(&got);
 }
 
+static void test_no_recipient_is_taken_for_a_name(void **state)
+{
+    static const char *const lists[][2] = {
+        {"a@b c@d Cem <e@f>", "a@b|;c@d|;e@f|Cem;"},
+        {"Ann <a@b> c@d Cem <e@f>, g@h \"Dee\" <i@j>", "a@b|Ann;c@d|;e@f|Cem;g@h|;i@j|Dee;"},
+        {"a@b <c@d>", "c@d|a@b;"},
+        {"a@b via Shop <a@b>", "a@b|a@b via Shop;"},
+        {"\"a@b via Shop\" <c@d>, Ann @ Shop <e@f>", "c@d|a@b via Shop;e@f|Ann @ Shop;"},
+    };
+    struct pr_buf got = {NULL, 0, 0};
+    (void)state;
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+        read_all(pr_mail_addrlist_recipient, lists[i][0], &got);
+        assert_string_equal(pr_buf_cstr(&got), lists[i][1]);
+    }
+    pr_buf_fini(&got);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_lists)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_lists), cmocka_unit_test(test_no_recipient_is_taken_for_a_name)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
