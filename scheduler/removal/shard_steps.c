@@ -1,4 +1,5 @@
 #include "common/base/alloc.h"
+#include "common/mail/dsn/dsn.h"
 #include "common/mail/mime/signers.h"
 #include "common/sys/clock.h"
 #include "scheduler/core/quota.h"
@@ -11,13 +12,13 @@
 #include "scheduler/storage/queue/tenant_mail.h"
 
 enum { PAGE = 256, WEBHOOKS_MS = 5000 };
-enum { NOTICES_MAX = 2 }; /* bounce messages from each shard; the rest of the mail fails without one */
+enum { NOTICES_MAX = 2 }; /* bounces from each shard for list mail and programs, whose other mail fails without one */
 
 struct visit {
     struct removal *r;
     struct shard *shard;
     uint64_t ids[PAGE]; /* to end */
-    bool is_ours[PAGE];
+    bool is_ours[PAGE], needs_bounce[PAGE];
     size_t n;
     bool awaits; /* a message that is to be delivered */
     int rc;
@@ -41,6 +42,7 @@ static bool on_message(void *data, const struct qread_msg *m)
     /* Delay warnings may have piled up behind a suspension. */
     bool is_stale = is_older && t->mail == REMOVAL_BOUNCE;
     v->is_ours[v->n] = is_bounce;
+    v->needs_bounce[v->n] = pr_mail_relies_on_bounces(&e);
     if (is_bounce && t->mail != REMOVAL_DELETE && !is_stale)
         v->awaits = t->step == REMOVAL_BOUNCES;
     else if (t->mail == REMOVAL_DELIVER)
@@ -71,7 +73,7 @@ static int end_messages(const struct visit *v, struct removal_progress *p)
     uint64_t rest[PAGE];
     size_t n = 0;
     for (size_t i = 0; i < v->n; i++) {
-        if (p->notices < most && !v->is_ours[i])
+        if ((p->notices < most || (most > 0 && v->needs_bounce[i])) && !v->is_ours[i])
             PR_TRY(end_some(v, &v->ids[i], 1, false, p));
         else
             rest[n++] = v->ids[i];

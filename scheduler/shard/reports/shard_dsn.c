@@ -1,4 +1,5 @@
 /* Turns a report into a message for the queue: for the sender, and for the postmaster (reports.notify).
+ * A sender that may be forged gets none, which would be backscatter; the postmaster gets its bounce instead.
  *
  * Notices to the postmaster come from double-bounce@HOSTNAME, as with Postfix. Mail from or to such an address causes no further notice,
  * so notices cannot go round in circles, even through other hosts. */
@@ -10,6 +11,8 @@
 #include "common/conf/delivery/transport.h"
 #include "common/conf/reports.h"
 #include "common/mail/address.h"
+#include "common/mail/mentions.h"
+#include "common/mail/mime/mime.h"
 #include "common/mail/returns.h"
 #include "common/mail/routing_key.h"
 #include "scheduler/shard/limits/shard_pools.h"
@@ -55,7 +58,8 @@ static struct pr_slice source_of(struct shard *s, const struct qread_msg *msg, c
     struct pr_slice drawn = sched_shard_pin_sources(sched_shard_draw_sources(s, &it)), routes;
     struct pr_buf b = {0};
     (void)pr_slice_cut(drawn, ',', &routes);
-    pr_buf_add(&b, pr_slice_head(msg->pool, pr_slice_find(msg->pool, ',')));
+    struct pr_slice pool = msg->pool.len > 0 ? msg->pool : drawn;
+    pr_buf_add(&b, pr_slice_head(pool, pr_slice_find(pool, ',')));
     if (routes.len > 0) {
         pr_buf_char(&b, ',');
         pr_buf_add(&b, routes);
@@ -142,6 +146,8 @@ static struct cmd_enqueue *dsn_command(struct shard *s, const struct qread_msg *
                               .protocol = PR_SLICE_LIT("local"),
                               .arrival = pr_clock_now().wall,
                               .submitted = true,
+                              .sole_notice = d->kind == MAIL_DSN_FAILURE && original->submitted && d->postmaster.len == 0 &&
+                                             pr_mail_relies_on_bounces(original),
                               .returns = original->returns, /* for the notice, if the report fails */
                               .size_bytes = content.len};
     pr_wire_envelope_encode(&e, &envelope);
@@ -174,7 +180,13 @@ bool sched_shard_report_wanted(const struct shard *s, const struct mail_envelope
         return false; /* a mailing would get one for each reader */
     if (e->sender.len > 0)
         return pr_mail_dsn_wanted(r, kind);
-    return kind == MAIL_DSN_FAILURE && !is_double_bounce(r->address) && pr_config_notifies(s->config, PR_NOTICE_DOUBLE_BOUNCE);
+    return kind == MAIL_DSN_FAILURE && !is_double_bounce(r->address) &&
+           (e->sole_notice || pr_config_notifies(s->config, PR_NOTICE_DOUBLE_BOUNCE));
+}
+
+bool sched_shard_bounce_owed(const struct mail_envelope *e, const struct mail_rcpt *r)
+{
+    return e->sender.len > 0 && pr_mail_dsn_wanted(r, MAIL_DSN_FAILURE) && (r->notify != 0 || pr_mail_relies_on_bounces(e));
 }
 
 static const struct cmd_enqueue *write_report(struct shard *s, const struct qread_msg *msg, struct mail_dsn d)
@@ -198,7 +210,7 @@ static const struct cmd_enqueue *write_notice(struct shard *s, const struct qrea
     pr_config_notice_recipient(s->config, notice, &to);
     d.postmaster = pr_buf_slice(&to);
     d.text = pr_config_report_text(s->config, d.kind, d.postmaster, pr_slice(NULL, 0));
-    d.content_complete = d.content_complete && notice == PR_NOTICE_DOUBLE_BOUNCE; /* copies have the header only */
+    d.content_complete = d.content_complete && notice == PR_NOTICE_DOUBLE_BOUNCE && pr_config_notifies(s->config, notice); /* others have the header only */
     const struct cmd_enqueue *c = write_report(s, msg, d);
     pr_buf_fini(&to);
     return c;
@@ -245,6 +257,7 @@ static const struct cmd_enqueue *make_dsn(struct shard *s, const struct qread_ms
     if (rcpts[0]->owner.len > 0 && original.sender.len > 0 && (kind == MAIL_DSN_FAILURE || kind == MAIL_DSN_DELAY)) {
         original.sender = rcpts[0]->owner;
         original.return_transport = PR_SLICE_LIT("");
+        original.unverified = false;
     }
     if (original.requiretls)
         original.ret = MAIL_RET_HDRS; /* RFC 8689 5 */
@@ -267,7 +280,11 @@ static const struct cmd_enqueue *make_dsn(struct shard *s, const struct qread_ms
     };
     if (original.sender.len == 0)
         return write_notice(s, msg, d, PR_NOTICE_DOUBLE_BOUNCE);
+    if (original.unverified && kind == MAIL_DSN_FAILURE)
+        return write_notice(s, msg, d, PR_NOTICE_BOUNCE);
     copy_to_postmaster(s, msg, &d);
+    if (original.unverified)
+        return NULL;
     d.text = pr_config_report_text(s->config, kind, original.sender, d.header);
     return write_report(s, msg, d);
 }
@@ -286,4 +303,43 @@ void sched_shard_report_success(struct shard *s, const struct qread_msg *msg, st
     const struct cmd_enqueue *dsn = make_dsn(s, msg, body, rcpts, n, kind, kind != MAIL_DSN_EXPANDED);
     if (dsn != NULL && sched_shard_propose_report(s, msg->msg_id, dsn, token))
         pr_metric_inc1(s->o.metrics, SM_DSN, 2);
+}
+
+/* As much of the header as the event log has. */
+static struct pr_slice logged_header(struct shard *s, const struct mail_envelope *e)
+{
+    struct pr_buf header = {0};
+    if (e->message_id.len > 0)
+        pr_buf_printf(&header, "Message-ID: <%.*s>\r\n", PR_SLICE_ARG(e->message_id));
+    if (e->subject.len > 0)
+        pr_mail_field_text("Subject", e->subject, &header);
+    pr_buf_str(&header, "\r\n");
+    return pr_arena_take(&s->turn, &header);
+}
+
+/* The other host's report is not forwarded, because anybody who has seen the return path can write one. */
+void sched_shard_pass_on_bounce(struct shard *s, const struct mail_heard *h, struct pr_slice envelope, struct mail_rcpt r)
+{
+    struct mail_envelope e;
+    struct pr_buf b = {0};
+    struct cmd_token token;
+    if (pr_wire_envelope_decode(envelope, &s->turn, &e) != 0 || !sched_shard_bounce_owed(&e, &r) ||
+        pr_mail_is_masked(e.sender) || pr_mail_is_masked(r.address))
+        return;
+    r.status = MAIL_RCPT_FAILED;
+    r.code = h->code;
+    r.enhanced = h->enhanced;
+    r.diagnostic = h->diagnostic;
+    r.remote = h->remote;
+    const struct qread_msg msg = {.msg_id = h->msg_id, .tenant = e.tenant, .envelope = envelope};
+    const struct mail_rcpt *failed = &r;
+    const struct cmd_enqueue *dsn = make_dsn(s, &msg, logged_header(s, &e), &failed, 1, MAIL_DSN_FAILURE, false);
+    pr_buf_le64(&b, h->msg_id); /* a repeated report causes no second bounce */
+    pr_buf_le16(&b, (uint16_t)h->group);
+    pr_buf_le32(&b, h->index);
+    pr_buf_le16(&b, MAIL_DSN_FAILURE);
+    memcpy(token.bytes, b.ptr, sizeof token.bytes);
+    pr_buf_fini(&b);
+    if (dsn != NULL && sched_shard_propose_report(s, h->msg_id, dsn, &token))
+        pr_metric_inc1(s->o.metrics, SM_DSN, 0);
 }

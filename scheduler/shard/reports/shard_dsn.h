@@ -3,11 +3,19 @@
 #define PR_SCHEDULER_SHARD_SHARD_DSN_H
 
 #include "common/mail/dsn/dsn.h"
+#include "common/mail/heard.h"
 #include "scheduler/shard/shard_internal.h"
 
 /* Does the sender hear of this recipient, or for the null sender the postmaster? */
 bool sched_shard_report_wanted(const struct shard *s, const struct mail_envelope *e, const struct mail_rcpt *r,
                                enum mail_dsn_kind kind);
+/* The same for a recipient that is suppressed or has bounced later, which its sender may learn from the event instead.
+ */
+bool sched_shard_bounce_owed(const struct mail_envelope *e, const struct mail_rcpt *r);
+/* Proposes a DSN for the later bounce h, if one is owed. The message has left the queue, so envelope and r come from
+ * the event log. */
+void sched_shard_pass_on_bounce(struct shard *s, const struct mail_heard *h, struct pr_slice envelope,
+                                struct mail_rcpt r);
 /* Makes the command that stores a DSN for these recipients; all its data is in s->turn. NULL if no report is wanted.
  * Proposes the postmaster's copy. */
 const struct cmd_enqueue *sched_shard_make_dsn(struct shard *s, const struct qread_msg *msg,

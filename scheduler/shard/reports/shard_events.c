@@ -12,6 +12,7 @@
 #include "scheduler/shard/limits/shard_zero.h"
 #include "scheduler/shard/mail/shard_acks.h"
 #include "scheduler/shard/reports/shard_confirm.h"
+#include "scheduler/shard/reports/shard_dsn.h"
 #include "scheduler/shard/reports/shard_suppress.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
@@ -50,6 +51,8 @@ struct filling {
     struct mail_heard *h;
     struct pr_arena *arena;
     uint64_t origin; /* the number of the event that was found; 0: none */
+    struct pr_slice envelope; /* of a later bounce's message, encoded; empty: the log has forgotten it */
+    struct mail_rcpt rcpt;
 };
 
 static bool on_origin_data(void *data, const struct event *e)
@@ -76,6 +79,13 @@ static bool on_origin(void *data, const struct event *e)
     f->h->campaign = pr_arena_dup(f->arena, e->envelope->campaign);
     f->h->list = pr_arena_dup(f->arena, e->envelope->list);
     f->h->class_ = e->envelope->class_;
+    if (f->h->kind == MAIL_EVENT_BOUNCED_LATER) {
+        struct pr_buf b = {0};
+        pr_wire_envelope_encode(e->envelope, &b);
+        f->envelope = pr_arena_take(f->arena, &b);
+        f->rcpt = (struct mail_rcpt){.address = f->h->recipient, .orcpt = f->h->orcpt,
+                                     .owner = pr_arena_dup(f->arena, e->owner), .notify = e->notify};
+    }
     return on_origin_data(data, e);
 }
 
@@ -89,25 +99,26 @@ static bool on_delivery(void *data, const struct event *e)
     return false;
 }
 
-static void fill_from_log(struct shard *s, struct mail_heard *h, event_fn take_origin)
+static void fill_from_log(struct shard *s, struct filling *f, event_fn take_origin)
 {
-    struct filling f = {h, &s->turn, 0};
-    if (pr_events_origin(s->stage, h->msg_id, h->group, h->index, take_origin, &f) != 0)
+    const struct mail_heard *h = f->h;
+    if (pr_events_origin(s->stage, h->msg_id, h->group, h->index, take_origin, f) != 0)
         return;
-    uint64_t until = f.origin + DELIVERY_WITHIN, after_jump = pr_events_from(pr_fsm_events(s->fsm), until);
-    struct event_query q = {.from = f.origin, .until = after_jump == until ? until : after_jump + DELIVERY_WITHIN,
+    uint64_t until = f->origin + DELIVERY_WITHIN, after_jump = pr_events_from(pr_fsm_events(s->fsm), until);
+    struct event_query q = {.from = f->origin, .until = after_jump == until ? until : after_jump + DELIVERY_WITHIN,
                             .kinds = 1U << MAIL_EVENT_DELIVERED, .msg_id = h->msg_id};
     struct index_walk walk = {.index = s->event_index, .query = {{{pr_index_key_of_number(INDEX_QUEUE_ID, h->msg_id)}, 1}, q.kinds}};
-    (void)!pr_index_walk_read(&walk, s->stage, &q, DELIVERY_READ, on_delivery, &f);
+    (void)!pr_index_walk_read(&walk, s->stage, &q, DELIVERY_READ, on_delivery, f);
 }
 
 /* What a stranger's report says about the recipient is not believed: the names that an ingress gives are from our own tokens. */
-static void look_up(struct shard *s, struct mail_heard *h)
+static void look_up(struct shard *s, struct filling *f)
 {
+    struct mail_heard *h = f->h;
     struct pr_slice failed = h->orcpt.len > 0 ? h->orcpt : h->reason;
     h->orcpt = pr_slice(NULL, 0);
     if (h->former_shard == 0)
-        fill_from_log(s, h, on_origin);
+        fill_from_log(s, f, on_origin);
     if (h->kind != MAIL_EVENT_BOUNCED_LATER || h->recipient.len == 0)
         return;
     h->reason = pr_slice(NULL, 0);
@@ -180,15 +191,18 @@ static int propose_heard(struct shard *s, const struct cmd_token *token, struct 
     if (sched_shard_is_sealed(s) && !only_closes_balance(items))
         return PR_EAGAIN;
     while (items.len > 0 && pr_mail_heard_next(&items, &h) == 0) {
+        struct filling f = {.h = &h, .arena = &s->turn};
         if (h.look_up || (h.former_shard != 0 && h.kind == MAIL_EVENT_BOUNCED_LATER))
-            look_up(s, &h);
+            look_up(s, &f);
         else if (h.kind == MAIL_EVENT_UNSUBSCRIBED && h.msg_id != 0 && h.former_shard == 0 && !h.quiet) /* the link has the other facts */
-            fill_from_log(s, &h, on_origin_data);
+            fill_from_log(s, &f, on_origin_data);
         bool own = false, deleted = is_about_deleted_tenant(s, &h, &own);
         if (deleted && own && (h.kind == MAIL_EVENT_UNSUBSCRIBED || h.kind == MAIL_EVENT_COMPLAINED))
             h.tenant = PR_SLICE_LIT("default"); /* its suppression list is still in use */
         else if (deleted)
             h = (struct mail_heard){.kind = MAIL_EVENT_REPLIED, .quiet = true}; /* has no effect */
+        else if (f.envelope.len > 0)
+            sched_shard_pass_on_bounce(s, &h, f.envelope, f.rcpt);
         if (h.time_ms == 0)
             h.time_ms = sched_shard_now(s).wall.ms;
         sched_shard_suppress_prepare(s, &h);

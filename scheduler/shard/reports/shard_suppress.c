@@ -1,5 +1,6 @@
 /* The check before each attempt. A job with a listed recipient is not sent: the leader commits its result itself, in which those recipients
- * are dropped. The others of the group keep their place in the queue, and no attempt is counted.
+ * are dropped, with a bounce if their sender reads no events. The others of the group keep their place in the queue,
+ * and no attempt is counted.
  *
  * The list is in the node's replica of shard 0. While that cannot be trusted, the jobs that it might stop wait. Entries in
  * the shard's own store count too, until they have moved to shard 0 (scheduler/events/list_mover.c). */
@@ -11,8 +12,10 @@
 #include "common/net/problems.h"
 #include "scheduler/shard/mail/shard_results.h"
 #include "scheduler/shard/reports/shard_confirm.h"
+#include "scheduler/shard/reports/shard_dsn.h"
 #include "scheduler/shard/reports/shard_history.h"
 #include "scheduler/shard/reports/shard_list.h"
+#include "scheduler/shard/reports/shard_reports.h"
 #include "scheduler/shard/reports/shard_take_back.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"
@@ -167,6 +170,7 @@ void sched_shard_suppress_group(struct shard *s, uint64_t msg_id, uint32_t group
         ret->group.n_rcpts = 0;
         return;
     }
+    ret->envelope = e;
     ret->like = pr_mail_suppress_query_of(&e);
     ret->like.own = pr_conf_own_tenants(s->config);
     uint64_t start_ms = sched_tenure_start_ms(s->o.replicas, e.tenant);
@@ -228,6 +232,7 @@ static void drop_listed(struct shard *s, const struct sched_issue *issue)
 {
     const struct sched_ref *ref = &issue->ref;
     struct suppress_group g;
+    bool bounces = false;
     if (!sched_withdraw(s->sched, sched_shard_now(s), ref))
         return;
     sched_shard_suppress_group(s, ref->msg_id, ref->group, &g);
@@ -241,9 +246,11 @@ static void drop_listed(struct shard *s, const struct sched_issue *issue)
             c.result.next_due_ms = sched_shard_now(s).wall.ms + AGAIN_MS;
         if (rc != 0)
             continue;
+        bool owed = sched_shard_bounce_owed(&g.envelope, &g.group.rcpts[i]);
+        bounces = bounces || owed;
         c.result.rcpts[c.result.n_rcpts++] = (struct cmd_rcpt_result){.index = i,
                                                                      .outcome = MAIL_OUTCOME_PERM,
-                                                                     .no_report = true,
+                                                                     .no_report = !owed,
                                                                      .code = CMD_CODE_DROPPED,
                                                                      .enhanced = pr_slice_str(pr_mail_cause_status(cause)),
                                                                      .diagnostic = pr_slice_str(pr_mail_cause_text(cause))};
@@ -251,6 +258,8 @@ static void drop_listed(struct shard *s, const struct sched_issue *issue)
     }
     sched_shard_note_result(s, &c.result, 0, false);
     sched_shard_propose_withheld(s, issue, &c);
+    if (bounces) /* the other recipients may take days */
+        sched_shard_report_later(s, ref->msg_id);
 }
 
 static void note_honoured(struct shard *s, struct shard_suppress *x)

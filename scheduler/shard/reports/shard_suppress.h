@@ -26,6 +26,7 @@ enum mail_cause sched_shard_suppress_find(struct shard *s, const struct mail_sup
 struct suppress_group {
     struct mail_suppress_query like; /* all but the address */
     struct mail_group group;         /* no recipients: it does not apply */
+    struct mail_envelope envelope;
 };
 void sched_shard_suppress_group(struct shard *s, uint64_t msg_id, uint32_t group, struct suppress_group *ret);
 /* Also true if the list cannot be read. For shard_take_back.c. */
