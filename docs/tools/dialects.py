@@ -28,6 +28,7 @@ CALLS = {
 `message-id` and `severity`. `DELETE /v3/DOMAIN/bounces/ADDRESS` lifts a suppression of that cause, and so do
 `complaints` and `unsubscribes`.""",  # noqa: E501
     "SendGrid": "`POST /v3/mail/send` takes JSON, also with gzip, and a bearer token.",
+    "Other": "The control fields of Amazon SES, Mandrill, Mailjet, Postmark and SparkPost, and Mailgun's other fields.",
 }
 
 

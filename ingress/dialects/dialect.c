@@ -27,8 +27,10 @@ const struct ing_dialect *const ing_dialects[ING_DIALECT_NR] = {ING_DIALECTS(ADD
 bool ing_dialect_read_field(struct ing_translation *t, struct pr_slice name, struct pr_slice value)
 {
     enum ing_dialect_name owner = 0;
-    while (owner + 1 < ING_DIALECT_NR && ing_option_find(owner, name) == NULL)
+    while (owner < ING_OTHER && ing_option_find(owner, name) == NULL)
         owner++;
+    if (owner == ING_OTHER)
+        return ing_dialect_admit(t, owner, name, value.len > 0) != NULL;
     return ing_dialects[owner]->read_field(t, name, value);
 }
 

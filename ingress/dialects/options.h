@@ -10,6 +10,7 @@
     X(ING_SENDGRID, sendgrid, "/v3/mail/", ING_SEND_PATH("/v3/mail/send"))
 #define ING_DIALECT_ID(id, ...) id,
 enum ing_dialect_name { ING_DIALECTS(ING_DIALECT_ID) ING_DIALECT_NR };
+#define ING_OTHER ING_DIALECT_NR /* in options.inc: services of which we know only the header fields */
 extern const char *const ing_dialect_names[ING_DIALECT_NR];
 
 enum ing_treatment {

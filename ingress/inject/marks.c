@@ -2,17 +2,18 @@
 
 #include "common/base/scan.h"
 
-/* The next hop may be the service itself, which then needs its fields. Which one a message takes is known too late. */
+bool ing_is_smarthost(const struct pr_conf_route *r)
+{
+    bool program_or_url = (pr_route_kind(r)->options & (PR_HOP_ARGUMENTS | PR_HOP_TOKEN)) != 0;
+    return r->kind == PR_ROUTE_HOST || program_or_url || pr_slice_starts(pr_slice_str(r->text), PR_SLICE_LIT("pipe:"));
+}
+
 static bool may_relay(const struct pr_config *c)
 {
-    for (size_t i = 0; i < c->n_routes; i++) {
-        const struct pr_conf_route *r = &c->routes[i];
-        bool program_or_url = (pr_route_kind(r)->options & (PR_HOP_ARGUMENTS | PR_HOP_TOKEN)) != 0;
-        if (r->kind == PR_ROUTE_HOST || program_or_url || r->n_fallback > 0 || r->n_when_blocked > 0)
+    for (size_t i = 0; i < c->n_routes; i++)
+        if (ing_is_smarthost(&c->routes[i]))
             return true;
-    }
-    return c->routing.recipient_tables.n > 0 || c->routing.sender_tables.n > 0 || c->delivery.n_fallback_relays > 0 ||
-           c->delivery.n_when_blocked > 0 || c->local.n_pipes > 0;
+    return c->routing.recipient_tables.n > 0 || c->routing.sender_tables.n > 0 || c->local.n_pipes > 0;
 }
 
 bool ing_speaks(const struct pr_config *c, enum ing_dialect_name dialect)
@@ -28,6 +29,18 @@ void ing_marks_fields(const struct pr_config *c, struct mail_mark_fields *ret)
             pr_mail_mark_fields_add(ret, (enum mail_mark)mark, pr_slice_str(c->ingress.mark_fields[mark].names[i]));
     for (enum ing_dialect_name service = 0; service < ING_DIALECT_NR; service++)
         if (ing_speaks(c, service) || !may_relay(c))
+            ing_options_add_fields(service, ret);
+    if (!may_relay(c))
+        ing_options_add_fields(ING_OTHER, ret);
+}
+
+void ing_marks_routed_fields(const struct pr_config *c, struct mail_mark_fields *ret)
+{
+    ret->n = ret->initials = 0;
+    if (!may_relay(c))
+        return;
+    for (enum ing_dialect_name service = 0; service <= ING_OTHER; service++)
+        if (service == ING_OTHER || !ing_speaks(c, service))
             ing_options_add_fields(service, ret);
 }
 

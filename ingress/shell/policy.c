@@ -362,6 +362,7 @@ int ing_policy_new(struct pr_config *config, const struct policy *old, const str
     p->listeners = pr_calloc(p->n_listeners + 1, sizeof *p->listeners);
     make_relay(p, old);
     ing_marks_fields(config, &p->mark_fields);
+    ing_marks_routed_fields(config, &p->routed_fields);
     make_rates(p);
     load_users(p, old, metrics, log);
     load_tokens(p, old, metrics, log);

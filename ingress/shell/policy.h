@@ -46,7 +46,7 @@ struct policy {
     atomic_uint refs;
     struct pr_config *config;
     struct ing_relay *relay;
-    struct mail_mark_fields mark_fields;
+    struct mail_mark_fields mark_fields, routed_fields; /* see ingress/inject/marks.h */
     struct ing_rate_rules *rates;
     struct pr_users *users; /* NULL: no file of users */
     bool users_unknown;     /* the file has never been read successfully, so no login can be checked */

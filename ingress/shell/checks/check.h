@@ -34,6 +34,7 @@ struct check_findings {
     enum pr_domain_class listed;             /* RCPT: what the tables of domains say */
     const struct mailauth_results *mailauth; /* end of data; NULL: the content was not checked */
     bool sender_is_own;                      /* the login may use the sender that it gave */
+    bool permitted;                          /* a rule about the client has let it relay */
     bool stored_domain;                      /* end of data: a sending domain signs it, or it will be refused */
     struct in_hand_work work;                /* the transaction, once it has a recipient */
 };

@@ -77,6 +77,7 @@ const struct ing_verdict *ing_checks_ask(struct checks *all, const struct ing_qu
     x->verdict = (struct ing_verdict){.reply = NULL};
     x->found.listed = PR_DOMAIN_FOREIGN;
     x->found.mailauth = NULL;
+    x->found.permitted = x->found.permitted && question->stage != ING_AT_MAIL;
     x->resume = resume;
     all->at = 0;
     return run(all) ? &x->verdict : NULL;

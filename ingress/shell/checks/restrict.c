@@ -1,6 +1,7 @@
 /* restrict.c - the check that applies the restriction lists of the configuration. */
 #include "ingress/shell/checks/restrict.h"
 
+#include "common/conf/conditions.h"
 #include "ingress/shell/worker_internal.h"
 
 _Static_assert((int)PR_ACCESS_STAGE_NR == (int)ING_STAGE_NR && (int)PR_ACCESS_RCPT == (int)ING_AT_RCPT, "the same stages");
@@ -57,6 +58,8 @@ static void finish(struct restrictions *r)
     if (res->then == PR_THEN_AUTO)
         return;
     count(r->x, res->rule, res->then);
+    if (res->then == PR_THEN_RELAY && pr_conditions[res->rule->if_].from == PR_ACCESS_CONNECT) /* not a backup MX's rule */
+        r->x->found.permitted = true;
     verdict->relay = verdict->relay || res->then == PR_THEN_RELAY;
     if (!refuses)
         return;

@@ -203,7 +203,7 @@ static enum ing_spool_status do_open(void *data, uint64_t size_bytes, struct pr_
     const struct stage_origin origin = {.policy = c->policy, .lookups = c->lookups, .listener = c->listener->conf->name,
                                         .proxy_filter = c->listener->proxy_filter, .client = pr_slice_str(c->client.addr_text),
                                         .content_filter = c->listener->content_filter, .checks = c->listener->checks.rules,
-                                        .holder = ing_session_credential(c->session),
+                                        .holder = ing_session_credential(c->session), .permitted = c->checks.context.found.permitted,
                                         .submitted = ing_session_submits(c->session), .utf8 = ing_session_utf8(c->session),
                                         .filtered = c->listener->conf->filtered && !is_new, .imported = import != NULL, .own_report = own_report,
                                         .unchecked = own_report && !c->listener->conf->check_bounces};
@@ -243,6 +243,7 @@ static void do_commit(void *data, const struct mail_envelope *envelope, struct p
     struct connection *c = data;
     struct mail_envelope e = *envelope;
     struct pr_slice login = ing_session_login(c->session);
+    e.by_credential = ing_session_credential(c->session) != NULL;
     if (e.submitted && (!c->listener->conf->filtered || e.imported.at.ms != 0)) {
         pr_buf_clear(&c->signers);
         const struct principal p = login.len == 0 ? c->listener->party : ing_check_principal(&c->checks.context);

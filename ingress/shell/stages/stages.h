@@ -17,6 +17,7 @@ struct stage_origin {
     struct pr_slice client;         /* its address, for the log */
     const struct principal *holder; /* of the client's credential; NULL: it has shown none */
     bool submitted;                 /* the client may relay */
+    bool permitted;                 /* it may not, but a restriction rule about the client has let it */
     bool utf8;                      /* addresses may hold UTF-8 */
     bool filtered;                  /* the message returns from a content filter */
     bool imported;                  /* from another MTA; with `filtered`, that has rewritten it and made the copies */

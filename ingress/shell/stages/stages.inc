@@ -10,4 +10,6 @@ STAGE(STAGE_OWNER, ing_stage_owner)     /* a stored tenant's own domains */
 STAGE(STAGE_HEARD, ing_stage_heard)     /* bounces and complaints to our own addresses */
 STAGE(STAGE_COPIES, ing_stage_copies)   /* further recipients */
 STAGE(STAGE_PROXY, ing_stage_proxy)     /* a content filter before the queue */
+STAGE(STAGE_SENDER, ing_stage_sender)   /* whether an untrusted client's sender may get a bounce */
 STAGE(STAGE_ROUTE, ing_stage_route)     /* transports */
+STAGE(STAGE_HOSTED, ing_stage_hosted)   /* control fields of hosted services, unless a smarthost gets them */

@@ -15,11 +15,10 @@ struct upload_route {
 };
 
 /* False: no table of this configuration can lead a report elsewhere. */
-static bool routes_reports(struct lookups *lookups)
+static bool routes_reports(struct lookups *lookups, bool notifies)
 {
     const struct pr_config *c = lookups->config;
     struct mail_rewrite_rules rules;
-    bool notifies = false;
     ing_lookups_rules(lookups, &rules);
     for (size_t i = 0; i < PR_ARRAY_LEN(notices); i++)
         notifies = notifies || pr_config_notifies(c, notices[i]);
@@ -48,18 +47,26 @@ static void separate(const void *data, struct mail_rcpt *rcpts, size_t n, struct
     pr_config_separate_local(((const struct upload_route *)data)->asker.lookups->config, rcpts, n, arena);
 }
 
-static void set_rules(struct upload_route *r, struct lookups *lookups)
+/* The notice that this message can cause whatever reports.notify says. */
+static bool may_cause(const struct mail_envelope *e, enum pr_notice notice)
+{
+    if (notice == PR_NOTICE_BOUNCE)
+        return e->unverified;
+    return notice == PR_NOTICE_DOUBLE_BOUNCE && e->submitted && e->sender.len > 0 && pr_mail_relies_on_bounces(e);
+}
+
+static void set_rules(struct upload_route *r, struct lookups *lookups, const struct mail_envelope *e)
 {
     const struct pr_config *c = lookups->config;
     struct ing_route_rules *rules = &r->core.rules;
     struct pr_buf to = {0};
     *rules = (struct ing_route_rules){.hostname = pr_slice_str(c->hostname), .hosted_route = pr_slice_str(c->ingress.hosted.route),
                                       .transport_for = transport_for, .routing_key = routing_key, .separate = separate, .data = r,
-                                      .reports = routes_reports(lookups)};
+                                      .reports = routes_reports(lookups, may_cause(e, PR_NOTICE_BOUNCE) || may_cause(e, PR_NOTICE_DOUBLE_BOUNCE))};
     ing_lookups_rules(lookups, &rules->rewrite);
     for (size_t i = 0; i < PR_ARRAY_LEN(notices) && rules->reports; i++) {
         pr_buf_clear(&to);
-        if (pr_config_notifies(c, notices[i]))
+        if (pr_config_notifies(c, notices[i]) || may_cause(e, notices[i]))
             pr_config_notice_recipient(c, notices[i], &to);
         rules->notices[i] = pr_arena_dup(&r->core.arena, pr_buf_slice(&to));
     }
@@ -86,11 +93,10 @@ static void go_on(struct asker *a)
 
 void ing_upload_route(struct upload *u, struct lookups *lookups, const char *listener)
 {
-    if (!pr_config_has_transports(lookups->config) && !pr_config_has_local(lookups->config) && !routes_reports(lookups))
+    if (!pr_config_has_transports(lookups->config) && !pr_config_has_local(lookups->config) && !routes_reports(lookups, false))
         return;
     struct upload_route *r = pr_new(struct upload_route);
     r->listener = pr_arena_dup(&r->core.arena, pr_slice_str(listener));
-    set_rules(r, lookups);
     ing_asker_join(&r->asker, u, &ing_stage_route, lookups, go_on);
 }
 
@@ -104,6 +110,7 @@ static void on_finish(struct stage *s, const struct mail_envelope *envelope, str
 {
     struct upload_route *r = pr_container_of(s, struct upload_route, asker.stage);
     ing_asker_keep(&r->asker, envelope, last);
+    set_rules(r, r->asker.lookups, envelope);
     ing_route_begin(&r->core, &r->asker.envelope);
     go_on(&r->asker);
 }

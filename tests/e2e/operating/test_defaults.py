@@ -7,13 +7,11 @@ import subprocess
 
 import pytest
 from harness.admin import Admin
-from harness.box import Box, mail
+from harness.box import Box
 from harness.cli import Cli
 from harness.customers import Customers, publish
 from harness.ports import free_port
 
-FIELDS = 'X-Mailgun-Template-Name: booking\r\nX-SMTPAPI: {"to": ["bob@dest.example"]}\r\n'
-RELAY = "[127.0.0.1]:9"
 RETIRED = {
     "written_for": "0.1.0",
     "customers": {"purge_deleted": "never", "domain_claims": False, "refuse_ambiguous_delete": False},
@@ -70,23 +68,6 @@ def test_the_commands_name_retired_settings(b):
 
 def test_deleting_a_tenant_bounces_its_mail(b):
     assert b.customers.do("DELETE", "tenants/shop", cascade="true", dry_run="true")["mail"]["action"] == "bounce"
-
-
-def test_the_fields_of_hosted_services_pass_only_where_a_relay_may_read_them(b):
-    table = {"tables": [{"name": "t", "entries": [f"other.example smtp:{RELAY}"]}]}
-    relays = [
-        {**table, "routing": {"recipient_tables": ["t"]}},
-        {**table, "routing": {"sender_tables": ["t"]}},
-        {"delivery": {"fallback_relays": [RELAY]}},
-        {"routes": [{"domain": "other.example", "via": "mx", "when_blocked": [RELAY]}]},
-    ]
-    for i, settings in enumerate(relays):
-        apply(b, settings)
-        b.submit(f"fields{i}@dest.example", mail(extra=FIELDS))
-        assert FIELDS.encode() in b.sink.one(f"fields{i}@dest.example").content, settings
-    apply(b, {})
-    with pytest.raises(AssertionError, match="550 5.6.0 X-Mailgun-Template-Name"):
-        b.submit(content=mail(extra=FIELDS))
 
 
 def test_a_second_customer_cannot_delete_the_domain_of_the_first(b):
