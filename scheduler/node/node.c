@@ -50,6 +50,7 @@
 #include "scheduler/state/stop_book.h"
 #include "scheduler/reputation/reputation.h"
 #include "scheduler/shard/customers_node.h"
+#include "scheduler/shard/stale/pause.h"
 
 enum { SECOND_MS = 1000, LEAVE_MS = 5000, LEAVE_LOOK_MS = 20, HTTP_THREADS = 4, HTTP_WORKERS = 16 };
 
@@ -159,7 +160,8 @@ static int start_http(struct node *n)
 /* Starts the background jobs that are wanted, and gives them the configuration. */
 static void tend_jobs(struct node *n)
 {
-    sched_verifier_tend(&n->verifier, NODE_FOR_DOMAINS(n), n->config, sched_replicas_leads(&n->replicas, 0));
+    const bool keeps_domains = sched_replicas_leads(&n->replicas, 0) && !sched_stale_is_paused(&n->replicas, n->config);
+    sched_verifier_tend(&n->verifier, NODE_FOR_DOMAINS(n), n->config, keeps_domains);
     sched_statistics_tend(&n->statistics, sched_node_events(n), n->config);
     sched_remover_tend(&n->remover, sched_node_events(n), sched_node_cluster, n->config);
     sched_node_tend_eraser(n);
