@@ -29,7 +29,8 @@ podSecurityContext: {}        # merged into that of every pod
 keys:
   existingSecret: ""          # your own instead; then there is no Job
 
-# TLS for the admin API, the dashboard and the schedulers' metrics. Without it tokens cross the network in clear.
+# TLS for the admin API, the dashboard and the schedulers' metrics. Postrider's own pods encrypt their calls without it;
+# other clients then send their tokens in clear.
 adminTls:
   secretName: ""   # of type kubernetes.io/tls; a renewed certificate is used without a restart
   serverName: ""   # a name in the certificate; by default RELEASE-postrider-admin.NAMESPACE.svc

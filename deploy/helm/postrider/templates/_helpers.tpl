@@ -158,6 +158,10 @@ env:
   # Kubernetes copies this label from the node since 1.35. Without it the variable is empty.
   - name: POSTRIDER_ZONE
     valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+  {{- if ($root.Values.config).written_for }}
+  # Keeps `helm rollback` possible. Pods of 0.6.0 would refuse rollback_to in the ConfigMap.
+  - {name: POSTRIDER_ROLLBACK_TO, value: 0.6.0}
+  {{- end }}
   {{- else if not (has (index . 1) (list "ingress" "deliverer")) }}
   # The command asks any scheduler, and the others through that one.
   - {name: POSTRIDER_ADMIN, value: "{{ $service }}:7104"}
