@@ -82,7 +82,7 @@ pr_layer(ingress_inject ingress/inject base json handlebars mail mime feedback a
 pr_layer(ingress_protocol ingress/protocol base mail mime smtp)
 pr_layer(ingress_cluster ingress/cluster base mail notes)
 pr_layer(ingress_shell ingress/shell base customers sys mail mime feedback dkim auth rewrite conf mailauth dns net table access checks http bus smtp daemon wire
-         pack notes link sender json client deliverer_client ingress_core ingress_dialects ingress_inject ingress_protocol ingress_cluster)
+         pack notes link sender json client join deliverer_client ingress_core ingress_dialects ingress_inject ingress_protocol ingress_cluster)
 pr_layer(scheduler_gate scheduler/gate base smtp)
 pr_layer(scheduler_core scheduler/core base mail scheduler_gate)
 pr_layer(scheduler_state scheduler/state base customers master net dep_openssl sys mail rewrite conf table bus smtp daemon wire store queue scheduler_core)

@@ -4,6 +4,7 @@
 
 #include "common/conf/impl.h"
 #include "common/conf/joined.h"
+#include "common/conf/upgrade.h"
 
 #define TCP PR_SLICE_LIT("tcp://")
 
@@ -88,6 +89,7 @@ void pr_conf_cluster_joined(struct pr_config *c, struct pr_conf_report *report)
                    err == EILSEQ ? "it is damaged" : strerrordesc_np(err));
     c->cluster.joined = j.roles;
     c->cluster.on = c->cluster.n_listed > 0 || c->cluster.n_seeds > 0 || j.roles != 0;
+    pr_conf_upgrade_derive(c, report->readers);
     if (c->cluster.on)
         c->cluster.roster = pr_joined_load_file(j.roles != 0 ? dir : c->cluster.dir, "roster", arena);
     if (j.address == NULL)

@@ -39,6 +39,7 @@ struct conf_impl {
     struct conf_transports *transports; /* transport.c */
     struct pr_conf_tls default_tls;
     struct pr_conf_limit default_limit, user_limit;
+    bool may_meet_old; /* see upgrade.h */
     bool has_local; /* see pr_config_has_local */
     uint64_t shortest_lifetime_ms; /* of limits[]; 0: none has one */
     struct pr_config *provider_file; /* a reference; NULL: none, or the shipped one */

@@ -3,12 +3,13 @@
  *   joined       the roles, name, address and zone with which the machine has joined
  *   roster       the schedulers, as last heard (roster.h)
  *   admin-token  of a cluster that grew from one machine: with it schedulers use each other's admin API
+ *   upgrade      whether the cluster may still have a scheduler of the previous release (upgrade.h)
  *   ROLE.key, allowed   as in cluster.keys (common/net/bus/keys.h)
  *
  * The directory CONFIGURATION.cluster, beside the configuration, has a copy. It counts while the data directory has no
  * file `joined`, so that a machine that has lost its disk does not start as a single one.
  *
- * A load of the configuration reads the first three. Owns: nothing. Thread: any. Errors: 0 or an errno. */
+ * A load of the configuration reads the first four. Owns: nothing. Thread: any. Errors: 0 or an errno. */
 #ifndef PR_CONF_JOINED_H
 #define PR_CONF_JOINED_H
 
@@ -38,7 +39,11 @@ char *pr_joined_copy_dir(const struct pr_config *c, struct pr_arena *arena);
 PR_MUST_USE int pr_joined_mirror(const struct pr_config *c);
 /* Fills cluster.dir from the copy, if the configuration was loaded with that. */
 PR_MUST_USE int pr_joined_recover(const struct pr_config *c);
-/* On such a machine, cluster.nodes corrects the addresses of the roster, and takes the keys from there. */
+static inline bool pr_config_has_bus_keys(const struct pr_config *c)
+{
+    return c->cluster.keys != NULL || c->cluster.joined != 0 || c->cluster.n_seeds > 0;
+}
+/* On a machine that has joined, cluster.nodes corrects the addresses of the roster, and takes the keys from there. */
 static inline bool pr_config_lists_only_addresses(const struct pr_config *c)
 {
     return c->cluster.joined != 0 && c->cluster.keys == NULL;

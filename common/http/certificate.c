@@ -7,6 +7,7 @@
 #include <stdatomic.h>
 
 #include "common/base/alloc.h"
+#include "common/base/assert.h"
 #include "common/sys/file.h"
 
 enum { PEM_BYTES_MAX = 1 << 20 };
@@ -22,6 +23,9 @@ struct pr_http_certificate {
     int64_t not_after_s;
     pthread_mutex_t lock;
     struct key_pair *current;
+    gnutls_psk_server_credentials_t psk; /* or NULL */
+    pr_http_psk_fn find;
+    void *data;
 };
 
 struct pr_http_certificate *pr_http_certificate_new(const char *chain, const char *key)
@@ -32,6 +36,30 @@ struct pr_http_certificate *pr_http_certificate_new(const char *chain, const cha
     pthread_mutex_init(&c->lock, NULL);
     return c;
 }
+
+static int find_psk(gnutls_session_t session, const char *identity, gnutls_datum_t *ret)
+{
+    const struct pr_http_certificate *c = gnutls_db_get_ptr(session);
+    uint8_t key[PR_HTTP_PSK_BYTES];
+    *ret = (gnutls_datum_t){c->find(c->data, identity, key) ? gnutls_malloc(sizeof key) : NULL, sizeof key};
+    if (ret->data != NULL)
+        memcpy(ret->data, key, sizeof key);
+    pr_wipe(key, sizeof key);
+    return ret->data != NULL ? 0 : -1;
+}
+
+struct pr_http_certificate *pr_http_certificate_new_psk(pr_http_psk_fn find, void *data)
+{
+    struct pr_http_certificate *c = pr_http_certificate_new(NULL, NULL);
+    int rc = gnutls_psk_allocate_server_credentials(&c->psk);
+    pr_assert(rc == 0);
+    gnutls_psk_set_server_credentials_function(c->psk, find_psk);
+    c->find = find;
+    c->data = data;
+    return c;
+}
+
+bool pr_http_certificate_is_psk(const struct pr_http_certificate *c) { return c != NULL && c->psk != NULL; }
 
 void pr_http_certificate_release(void *lent)
 {
@@ -47,6 +75,8 @@ void pr_http_certificate_free(struct pr_http_certificate *c)
     if (c == NULL)
         return;
     pr_http_certificate_release(c->current);
+    if (c->psk != NULL)
+        gnutls_psk_free_server_credentials(c->psk);
     pthread_mutex_destroy(&c->lock);
     pr_free(c->files[CHAIN]);
     pr_free(c->files[KEY]);
@@ -135,12 +165,14 @@ static int offer_none(gnutls_session_t session, const gnutls_datum_t *authoritie
     return -1;
 }
 
-void pr_http_certificate_options(struct MHD_OptionItem *ret)
+void pr_http_certificate_options(const struct pr_http_certificate *c, struct MHD_OptionItem *ret)
 {
     gnutls_certificate_retrieve_function2 *function = offer_none;
     *ret = (struct MHD_OptionItem){.option = MHD_OPTION_HTTPS_CERT_CALLBACK};
     memcpy((void *)&ret->ptr_value, (const void *)&function, sizeof ret->ptr_value);
     ret[1] = (struct MHD_OptionItem){MHD_OPTION_HTTPS_PRIORITIES, 0, (void *)"NORMAL:-VERS-TLS1.0:-VERS-TLS1.1"};
+    if (c->psk != NULL)
+        ret[1].ptr_value = (void *)"NORMAL:-VERS-ALL:+VERS-TLS1.3:+ECDHE-PSK";
 }
 
 void *pr_http_certificate_lend(struct pr_http_certificate *c, struct MHD_Connection *connection)
@@ -148,6 +180,10 @@ void *pr_http_certificate_lend(struct pr_http_certificate *c, struct MHD_Connect
     const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
     if (info == NULL)
         return NULL;
+    if (c->psk != NULL) {
+        gnutls_db_set_ptr(info->tls_session, c); /* the library has taken the session's own pointer */
+        (void)gnutls_credentials_set(info->tls_session, GNUTLS_CRD_PSK, c->psk);
+    }
     pthread_mutex_lock(&c->lock);
     struct key_pair *p = c->current;
     if (p != NULL)

@@ -1,6 +1,7 @@
 #include "common/http/clients.h"
 
 #include <poll.h>
+#include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -31,6 +32,7 @@ struct http_clients {
     pthread_t thread;
     bool running;
     int wake_fd;
+    int awaited_fd;       /* epoll */
     pthread_mutex_t lock; /* for the rest, and for the clients; static functions expect it to be held */
     pthread_cond_t entered;
     struct pr_list open;        /* oldest progress first */
@@ -140,6 +142,15 @@ void pr_http_client_free(struct http_client *c)
     uncount_client(c);
     pthread_mutex_unlock(&all->lock);
     pr_free(c);
+}
+
+void pr_http_client_await(struct http_clients *all, int fd, const struct in6_addr *address)
+{
+    struct epoll_event event = {.events = EPOLLIN, .data.ptr = pr_http_client_new(all, fd, address)};
+    if (epoll_ctl(all->awaited_fd, EPOLL_CTL_ADD, fd, &event) == 0)
+        return;
+    pr_http_client_free(event.data.ptr);
+    (void)close(fd);
 }
 
 void pr_http_client_refuse(struct http_client *c)
@@ -261,14 +272,34 @@ static bool let_in(struct http_clients *all)
     return comes;
 }
 
+/* Without the lock. A socket that we have shut down is readable too. */
+static void pass_on_heard(struct http_clients *all)
+{
+    struct epoll_event event;
+    while (epoll_wait(all->awaited_fd, &event, 1, 0) == 1) {
+        struct http_client *c = event.data.ptr;
+        int fd = c->fd;
+        bool open = pr_http_client_set(c, HTTP_CLIENT_IDLE, false);
+        (void)epoll_ctl(all->awaited_fd, EPOLL_CTL_DEL, fd, NULL);
+        pr_http_client_free(c);
+        if (open)
+            all->o.heard(all->o.data, fd);
+        else
+            (void)close(fd);
+    }
+}
+
 /* True: a new client is in the listen queue. */
 static bool wait_for_news(struct http_clients *all, bool listens, int timeout_ms)
 {
-    struct pollfd p[] = {{all->wake_fd, POLLIN, 0}, {listens ? all->o.listen_fd : -1, POLLIN, 0}};
+    struct pollfd p[] = {
+        {all->wake_fd, POLLIN, 0}, {listens ? all->o.listen_fd : -1, POLLIN, 0}, {all->awaited_fd, POLLIN, 0}};
     eventfd_t wakes;
     pthread_mutex_unlock(&all->lock);
     if (poll(p, PR_ARRAY_LEN(p), timeout_ms) > 0 && p[0].revents != 0)
         (void)eventfd_read(all->wake_fd, &wakes);
+    if (p[2].revents != 0)
+        pass_on_heard(all);
     pthread_mutex_lock(&all->lock);
     return p[1].revents != 0;
 }
@@ -302,6 +333,7 @@ struct http_clients *pr_http_clients_new(const struct http_clients_options *o)
     struct http_clients *all = pr_new(struct http_clients);
     all->o = *o;
     all->wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    all->awaited_fd = o->heard == NULL ? -1 : epoll_create1(EPOLL_CLOEXEC);
     pthread_mutex_init(&all->lock, NULL);
     pr_cond_init(&all->entered);
     pr_list_init(&all->open);
@@ -311,7 +343,8 @@ struct http_clients *pr_http_clients_new(const struct http_clients_options *o)
 
 bool pr_http_clients_start(struct http_clients *all)
 {
-    all->running = all->wake_fd >= 0 && pr_thread_start(&all->thread, NULL, tend_clients, all) == 0;
+    all->running = all->wake_fd >= 0 && (all->o.heard == NULL || all->awaited_fd >= 0) &&
+                   pr_thread_start(&all->thread, NULL, tend_clients, all) == 0;
     return all->running;
 }
 
@@ -328,6 +361,14 @@ void pr_http_clients_stop(struct http_clients *all)
 
 void pr_http_clients_free(struct http_clients *all)
 {
+    while (!pr_list_empty(&all->open)) { /* the library has ended all but the awaited ones */
+        struct http_client *c = pr_list_entry(all->open.next, struct http_client, link);
+        int fd = c->fd;
+        pr_http_client_free(c);
+        (void)close(fd);
+    }
+    if (all->awaited_fd >= 0)
+        (void)close(all->awaited_fd);
     if (all->wake_fd >= 0)
         (void)close(all->wake_fd);
     pr_fair_fini(&all->tenants);

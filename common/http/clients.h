@@ -7,7 +7,7 @@
  * A connection whose last request was a tenant's counts for that tenant's share instead. If the library accepts, it
  * cannot tell them apart, so a new client then gets in at once, and room is made afterwards.
  *
- * Borrows: all sockets; it only shuts them down, and the library closes them. Thread: any. */
+ * Borrows: all sockets but those that it awaits; it only shuts them down, and the library closes them. Thread: any. */
 #ifndef PR_HTTP_CLIENTS_H
 #define PR_HTTP_CLIENTS_H
 
@@ -30,6 +30,8 @@ struct http_clients_options {
     unsigned limit_of_tenants; /* 0: they count for `limit`, and the largest is the first to lose an idle one */
     /* Accepts one connection; true: pr_http_client_new will follow. NULL: the library accepts, up to the limit. */
     bool (*accept)(void *data);
+    /* Takes over a socket of pr_http_client_await that has become readable. */
+    void (*heard)(void *data, int fd);
     void *data;
     struct http_errors *errors;
     struct pr_log *log;
@@ -44,6 +46,8 @@ void pr_http_clients_free(struct http_clients *all);
 
 struct http_client;
 struct http_client *pr_http_client_new(struct http_clients *all, int fd, const struct in6_addr *address);
+/* Takes the socket, which counts as an idle connection until its client has sent something. */
+void pr_http_client_await(struct http_clients *all, int fd, const struct in6_addr *address);
 /* Call it before the socket is closed. */
 void pr_http_client_free(struct http_client *c);
 void pr_http_client_refuse(struct http_client *c);

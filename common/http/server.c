@@ -20,6 +20,7 @@ enum {
     TENANT_MEMORY_FLOOR = 256 * 1024,
     THREADS_MIN = 2, /* of a pool, in the library */
     STACK_BYTES = 512 * 1024,
+    TLS_HANDSHAKE = 22, /* the first octet that a TLS client sends (RFC 8446 5.1) */
 };
 
 /* --- connections --- */
@@ -38,10 +39,8 @@ struct http_client *pr_http_client_of(struct MHD_Connection *connection)
     return c->client;
 }
 
-static bool client_address(struct MHD_Connection *connection, struct in6_addr *ret)
+static bool client_address(const struct sockaddr *a, struct in6_addr *ret)
 {
-    const union MHD_ConnectionInfo *info = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
-    const struct sockaddr *a = info == NULL ? NULL : info->client_addr;
     if (a == NULL || (a->sa_family != AF_INET && a->sa_family != AF_INET6))
         return false;
     *ret = (struct in6_addr){.s6_addr = {[10] = 0xff, [11] = 0xff}};
@@ -56,7 +55,8 @@ static struct http_connection *begin_connection(const struct pr_http *h, struct 
 {
     struct http_connection *c = pr_new(struct http_connection);
     int fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-    bool tcp = client_address(connection, &c->address);
+    const union MHD_ConnectionInfo *from = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
+    bool tcp = from != NULL && client_address(from->client_addr, &c->address);
     if (h->o.certificate != NULL)
         c->certificate = pr_http_certificate_lend(h->o.certificate, connection);
     c->door = tcp && h->o.enter != NULL ? h->o.enter(h->data, &c->address) : PR_HTTP_OPEN;
@@ -83,15 +83,38 @@ static void on_connection(void *cls, struct MHD_Connection *connection, void **c
 }
 
 /* At its limit a pool stops accepting, but with a thread for each connection the library would accept and close. So
- * there we accept. */
+ * there we accept, and also where the first octet chooses between two daemons. */
+static bool accepts_itself(const struct pr_http_options *o)
+{
+    return o->thread_per_connection || pr_http_certificate_is_psk(o->certificate);
+}
+
 static bool accept_connection(void *data)
 {
     const struct pr_http *h = data;
     struct sockaddr_storage from = {0};
     socklen_t n = sizeof from;
     int fd = accept4(h->listen_fd, (struct sockaddr *)&from, &n, SOCK_CLOEXEC | SOCK_NONBLOCK);
-    return fd >= 0 &&
-           MHD_add_connection(h->daemon, fd, (struct sockaddr *)&from, n) == MHD_YES; /* it takes fd in any case */
+    if (fd < 0)
+        return false;
+    if (h->psk_daemon == NULL)
+        return MHD_add_connection(h->daemon, fd, (struct sockaddr *)&from, n) == MHD_YES; /* it takes fd in any case */
+    struct in6_addr address = {0};
+    (void)client_address((struct sockaddr *)&from, &address);
+    pr_http_client_await(h->clients, fd, &address);
+    return true;
+}
+
+static void choose_daemon(void *data, int fd)
+{
+    const struct pr_http *h = data;
+    struct sockaddr_storage from = {0};
+    socklen_t n = sizeof from;
+    uint8_t first = 0;
+    if (recv(fd, &first, 1, MSG_PEEK) == 1 && getpeername(fd, (struct sockaddr *)&from, &n) == 0)
+        (void)MHD_add_connection(first == TLS_HANDSHAKE ? h->psk_daemon : h->daemon, fd, (struct sockaddr *)&from, n);
+    else
+        (void)close(fd);
 }
 
 /* --- life --- */
@@ -108,26 +131,30 @@ static int http_fail(const struct pr_http_options *o, const char *why, char **re
     return PR_EIO;
 }
 
-static struct MHD_Daemon *start_daemon(struct pr_http *h)
+static struct MHD_Daemon *start_daemon(struct pr_http *h, bool tls)
 {
     /* select() fails from descriptor 1024 on, and with epoll the library spins on a stalled TLS handshake. */
     unsigned flags = MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_ITC | MHD_USE_ERROR_LOG;
     unsigned limit = h->o.connections_max + h->o.tenant_connections;
     struct MHD_OptionItem more[5] = {{MHD_OPTION_END, 0, NULL}};
     size_t n = 0;
-    if (h->o.thread_per_connection) {
-        flags |= MHD_USE_THREAD_PER_CONNECTION | MHD_USE_NO_LISTEN_SOCKET;
+    if (accepts_itself(&h->o)) {
+        flags |= MHD_USE_NO_LISTEN_SOCKET;
         limit *= 2; /* ours holds; the library still counts a connection when it reports its end */
+    } else {
+        more[n++] = (struct MHD_OptionItem){MHD_OPTION_LISTEN_SOCKET, h->listen_fd, NULL};
+    }
+    if (h->o.thread_per_connection) {
+        flags |= MHD_USE_THREAD_PER_CONNECTION;
         more[n++] = (struct MHD_OptionItem){MHD_OPTION_THREAD_STACK_SIZE, STACK_BYTES, NULL};
     } else {
         flags |= MHD_ALLOW_SUSPEND_RESUME;
-        more[n++] = (struct MHD_OptionItem){MHD_OPTION_LISTEN_SOCKET, h->listen_fd, NULL};
         more[n++] = (struct MHD_OptionItem){MHD_OPTION_THREAD_POOL_SIZE,
                                             (intptr_t)PR_MAX(h->o.threads, (unsigned)THREADS_MIN), NULL};
     }
-    if (h->o.certificate != NULL) {
+    if (tls) {
         flags |= MHD_USE_TLS;
-        pr_http_certificate_options(&more[n]);
+        pr_http_certificate_options(h->o.certificate, &more[n]);
     }
     /* Only the main thread handles signals, so the new threads start with all of them blocked. */
     sigset_t all, old;
@@ -172,7 +199,8 @@ static struct pr_http *new_server(const struct pr_http_options *o, int fd)
         .limit_of_address =
             o->unix_path == NULL && o->enter == NULL ? (CONNECTIONS_MAX + o->tenant_connections) / 2 : 0,
         .limit_of_tenants = o->tenant_connections,
-        .accept = o->thread_per_connection ? accept_connection : NULL,
+        .accept = accepts_itself(o) ? accept_connection : NULL,
+        .heard = pr_http_certificate_is_psk(o->certificate) ? choose_daemon : NULL,
         .data = h,
         .errors = h->errors,
         .log = o->log,
@@ -186,10 +214,12 @@ static void stop_server(struct pr_http *h)
     pr_http_workers_stop(h->workers);
     pr_http_workers_stop(h->tenant_workers);
     pr_http_clients_stop(h->clients);
-    if (h->o.thread_per_connection) /* otherwise it belongs to the library */
+    if (accepts_itself(&h->o)) /* otherwise it belongs to the library */
         (void)close(h->listen_fd);
     if (h->daemon != NULL)
         MHD_stop_daemon(h->daemon);
+    if (h->psk_daemon != NULL)
+        MHD_stop_daemon(h->psk_daemon);
     pr_http_clients_free(h->clients);
     pr_http_workers_free(h->workers);
     pr_http_workers_free(h->tenant_workers);
@@ -217,8 +247,10 @@ static int start_server(const struct pr_http_options *o, const struct pr_http_ro
     h->routes = routes;
     h->n_routes = n;
     h->data = data;
-    h->daemon = start_daemon(h);
-    if (h->daemon == NULL || !pr_http_clients_start(h->clients)) {
+    bool both = pr_http_certificate_is_psk(o->certificate);
+    h->daemon = start_daemon(h, o->certificate != NULL && !both);
+    h->psk_daemon = both ? start_daemon(h, true) : NULL;
+    if (h->daemon == NULL || (both && h->psk_daemon == NULL) || !pr_http_clients_start(h->clients)) {
         stop_server(h);
         return http_fail(o, "the HTTP library failed to start", reterr_text);
     }

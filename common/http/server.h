@@ -15,7 +15,8 @@ enum { HTTP_LIBRARY_TIMEOUT_S = HTTP_SILENT_S + 5 };
 struct pr_http {
     struct pr_http_options o; /* with defaults; its addresses are valid only during the start */
     struct MHD_Daemon *daemon;
-    struct pr_http *beside; /* a second server, for the unix socket; or NULL */
+    struct MHD_Daemon *psk_daemon; /* for the clients that begin with TLS where others need not; or NULL */
+    struct pr_http *beside;        /* a second server, for the unix socket; or NULL */
     const struct pr_http_route *routes;
     size_t n_routes;
     void *data;

@@ -3,6 +3,7 @@
 #include "common/http/workers.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/calls.h"
 #include "scheduler/api/gather.h"
 #include "scheduler/api/in_force.h"
 #include "scheduler/api/operations/operation.h"
@@ -116,7 +117,7 @@ void sched_forward_start(struct forward *f, struct node *n, const struct pr_http
         refuse(f, 503, "no_admin", "has no admin address in cluster.nodes");
     } else {
         write_headers(n, req, w, to.unix_path == NULL ? pr_config_admin_token(config) : NULL, &headers);
-        f->pending.call.tls = pr_admin_tls_of(n->first_config);
+        f->pending.call.tls = sched_admin_tls_to(n, config, w->node, m);
         call(f, &to, req, w, &headers);
     }
     sched_cluster_map_unref(map);
@@ -135,7 +136,7 @@ void sched_forward_wait(struct forward *f, const struct pr_http_request *req)
         pr_http_relay_refusal(req, pr_buf_slice(&f->pending.answer.body), f->pending.answer.retry_after_s);
     struct pr_buf why = {0};
     if (rc == PR_EINVAL) {
-        pr_buf_printf(&why, "cannot be asked with TLS (%s): see admin.tls", f->pending.why);
+        pr_buf_printf(&why, "cannot be asked with TLS (%s): " PR_ADMIN_TLS_HINT, f->pending.why);
         refuse(f, 503, "no_answer", pr_buf_cstr(&why));
         pr_buf_fini(&why);
     } else if (rc != 0)

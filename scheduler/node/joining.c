@@ -7,10 +7,12 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/joined.h"
+#include "common/conf/upgrade.h"
 #include "common/join/seeker.h"
 #include "common/net/problems.h"
 #include "common/sys/clock.h"
 #include "common/sys/file.h"
+#include "common/wire/version.h"
 #include "scheduler/node/pod.h"
 
 /* A member that was removed asks every five seconds, and must still get the answer that makes it end. */
@@ -79,6 +81,15 @@ static void admit_keys(struct node *n)
     pr_free(list);
 }
 
+/* For the commands on this machine, which call other schedulers themselves. */
+static void note_level(struct node *n, uint32_t level)
+{
+    char key[PR_KEY_TEXT + 1];
+    int err = pr_bus_own_key(n->bus_ctx, key) ? pr_config_note_old(n->config, level < WIRE_LEVEL_0_7) : 0;
+    if (err != 0)
+        pr_warn(n->log, "level_not_noted", PR_S("path", n->config->cluster.dir), PR_S("error", strerrordesc_np(err)));
+}
+
 /* The record that a node starts with may be as old as its membership, and have keys that were revoked long ago. */
 void sched_joining_news(struct node *n)
 {
@@ -88,6 +99,8 @@ void sched_joining_news(struct node *n)
         sched_cluster_map_unref(map);
         return;
     }
+    if (j->told == NULL || j->told->c.feature_level != map->c.feature_level)
+        note_level(n, map->c.feature_level);
     note_former(j, &map->c);
     sched_cluster_map_unref(j->told);
     j->told = map;

@@ -2,6 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/member_admin.h"
+#include "common/join/admin_psk.h"
 #include "common/net/client/calls.h"
 #include "common/net/failures.h"
 #include "common/sys/clock.h"
@@ -11,6 +12,7 @@
 #include "scheduler/events/follower.h"
 #include "scheduler/events/outlet.h"
 #include "scheduler/node/notices.h"
+#include "scheduler/shard/stale/pause.h"
 #include "scheduler/shard/writes.h"
 
 #define FILE_NAME "notified"
@@ -24,6 +26,7 @@ struct notifier {
     struct node *node;
     struct notices cluster, majority;
     bool leads, leaderless;
+    bool drill;   /* its problems are not those of the cluster whose backup it has */
     bool unsaved; /* shard 0 lacks the last change of cluster.told */
     pr_mono looked, not_before;
 };
@@ -49,7 +52,7 @@ static json_t *cluster_status(const struct notifier *x)
                                       .target = PR_SLICE_LIT("/api/v2/status"),
                                       .headers = pr_buf_slice(&headers),
                                       .deadline_ms = pr_clock_now().mono.ms + TIMEOUT_MS,
-                                      .tls = pr_admin_tls_of(first)};
+                                      .tls = pr_admin_tls_to_address(first, &first->admin.scheduler)};
     bool answered = pr_http_call(&call, &answer, &why) == 0 && answer.status == 200;
     json_t *status = answered ? pr_tree_parse(pr_buf_slice(&answer.body)) : NULL;
     pr_buf_wipe(&headers);
@@ -100,7 +103,8 @@ static bool tell(struct notifier *x, struct notices *n, json_t *problems, struct
 {
     look.problems = problems;
     json_t *body = sched_notices_next(n, &look, x->follower.config->hostname);
-    bool sent = body != NULL && !x->node->stopping && pr_clock_now().mono.ms >= x->not_before.ms && post(x, body);
+    bool sent =
+        body != NULL && !x->drill && !x->node->stopping && pr_clock_now().mono.ms >= x->not_before.ms && post(x, body);
     if (sent)
         sched_notices_sent(n, body);
     json_decref(body);
@@ -125,6 +129,7 @@ static void read_role(struct notifier *x)
     struct pr_row row = {.kind = ROW_NOTIFIED};
     unsigned ticket = sched_replicas_enter(&n->replicas);
     x->leads = sched_api_holds(n, 0);
+    x->drill = sched_stale_cause(&n->replicas) == STALE_DRILL;
     x->leaderless = n->join != NULL && sched_api_leader_of(n, 0) == 0;
     if (!x->leads) {
         x->unsaved = false;

@@ -7,6 +7,7 @@
 #include "common/net/client/call.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/calls.h"
 
 enum { ASK_MS = 10000, ANSWER_MAX = 64 * 1024 };
 
@@ -39,7 +40,7 @@ static bool post(struct node *n, const struct wire_member *leader, struct pr_sli
                                       .body = body,
                                       .deadline_ms = pr_clock_now().mono.ms + ASK_MS,
                                       .body_max = ANSWER_MAX,
-                                      .tls = pr_admin_tls_of(n->first_config)};
+                                      .tls = sched_admin_tls_to(n, config, leader->name, leader)};
     bool answered = pr_hostport_is_set(&to) && pr_http_call(&call, &answer, &why) == 0;
     if (!answered)
         pr_buf_printf(reterr, "cannot ask %.*s: %s", PR_SLICE_ARG(leader->name), why);

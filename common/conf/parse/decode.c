@@ -306,6 +306,8 @@ static bool skip_retired(struct conf_decoder *d, const char *within, const struc
     pr_buf_printf(&room, "%s%s%.*s", within == NULL ? "" : within, within == NULL ? "" : ".", PR_SLICE_ARG(n->key));
     const char *path = pr_buf_cstr(&room);
     bool retired = pr_conf_is_retired(path);
+    if (strcmp(path, "written_for") == 0 && d->report->config != NULL)
+        conf_impl(d->report->config)->may_meet_old = true;
     if (retired && n->kind != CONF_NODE_MAP)
         conf_warning(d->report, n->key_mark, PR_CONF_RETIRED_HINT, "%s " PR_CONF_RETIRED_TEXT, path);
     for (const struct conf_node *child = n->first; retired && n->kind == CONF_NODE_MAP && child != NULL; child = child->next)

@@ -1,17 +1,13 @@
+#include "common/conf/joined.h"
 #include "common/conf/member_admin.h"
 #include "common/conf/validate/check.h"
 
-/* Returns the setting that puts an admin API on the network, or NULL. */
+/* Returns the setting that puts an admin API on the network, or NULL. A cluster secures its own ports. */
 static const char *on_network(const struct pr_config *c)
 {
     if (pr_hostport_is_on_network(&c->admin.dashboard))
         return "admin.dashboard";
-    if (pr_hostport_is_on_network(&c->admin.scheduler))
-        return "admin.scheduler";
-    for (size_t i = 0; i < c->cluster.n_nodes; i++)
-        if (pr_hostport_is_on_network(&c->cluster.nodes[i].admin))
-            return "cluster.nodes";
-    return NULL;
+    return !pr_config_has_bus_keys(c) && pr_hostport_is_on_network(&c->admin.scheduler) ? "admin.scheduler" : NULL;
 }
 
 static void check_clear(const struct conf_check *k)

@@ -197,12 +197,21 @@ void pr_bus_ctx_admit(struct pr_bus_ctx *c, const struct pr_allowed *list, size_
     (void)atomic_fetch_add(&c->generation, 1);
 }
 
-bool pr_bus_own_key(struct pr_bus_ctx *c, char ret[PR_KEY_TEXT + 1])
+bool pr_bus_own_pair(struct pr_bus_ctx *c, struct pr_key_pair *ret)
 {
     pthread_mutex_lock(&c->lock);
     bool secured = c->security != NULL;
     if (secured)
-        memcpy(ret, c->security->own.public_key, PR_KEY_TEXT + 1);
+        *ret = c->security->own;
     pthread_mutex_unlock(&c->lock);
+    return secured;
+}
+
+bool pr_bus_own_key(struct pr_bus_ctx *c, char ret[PR_KEY_TEXT + 1])
+{
+    struct pr_key_pair own = {0};
+    bool secured = pr_bus_own_pair(c, &own);
+    memcpy(ret, own.public_key, PR_KEY_TEXT + 1);
+    pr_key_pair_clear(&own);
     return secured;
 }

@@ -32,6 +32,8 @@ void pr_bus_ctx_await_keys(struct pr_bus_ctx *c, uint64_t wait_ms);
 void pr_bus_ctx_admit(struct pr_bus_ctx *c, const struct pr_allowed *list, size_t n);
 /* Our public key. False: the bus is not secured. */
 bool pr_bus_own_key(struct pr_bus_ctx *c, char ret[PR_KEY_TEXT + 1]);
+/* The same with the secret key; the caller clears it. */
+bool pr_bus_own_pair(struct pr_bus_ctx *c, struct pr_key_pair *ret);
 
 /* Secures the context of a single machine with the key in cluster.dir. self: our scheduler, if we are one. */
 PR_MUST_USE int pr_bus_ctx_secure_late(struct pr_bus_ctx *c, const struct pr_conf_node *self, struct pr_buf *reterr);

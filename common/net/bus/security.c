@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/conf/joined.h"
 #include "common/conf/parse/lost.h"
 
 struct pr_security *pr_security_new(struct pr_key_pair *own)
@@ -169,7 +170,7 @@ int pr_security_load(const struct pr_config *c, enum pr_role role, struct pr_sec
 {
     struct pr_key_pair own = {0};
     *ret = NULL;
-    if (c->cluster.keys == NULL && c->cluster.joined == 0 && c->cluster.n_seeds == 0)
+    if (!pr_config_has_bus_keys(c))
         return 0;
     PR_TRY(pr_security_own_key(c, role, &own, reterr));
     return pr_security_make(c, &own, ret, reterr);

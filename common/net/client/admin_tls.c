@@ -5,14 +5,18 @@
 #include <openssl/ssl.h>
 
 #include "common/conf/member_admin.h"
+#include "common/conf/upgrade.h"
 #include "common/sys/file.h"
 
 enum { CERTIFICATE_MAX = 1 << 20 };
 
 struct pr_admin_tls pr_admin_tls_of(const struct pr_config *c)
 {
-    return (struct pr_admin_tls){pr_config_admin_has_tls(c), c->admin.tls.certificate, c->admin.tls.ca_file,
-                                 c->admin.tls.server_name};
+    return (struct pr_admin_tls){.on = pr_config_admin_has_tls(c),
+                                 .certificate = c->admin.tls.certificate,
+                                 .ca_file = c->admin.tls.ca_file,
+                                 .server_name = c->admin.tls.server_name,
+                                 .may_be_old = pr_config_may_meet_old(c)};
 }
 
 static bool is_in_file(const X509 *shown, const char *path)
@@ -39,10 +43,42 @@ static int check_server(X509_STORE_CTX *store, void *data)
     return named && X509_verify_cert(store) == 1;
 }
 
-void pr_admin_tls_expect(struct pr_admin_tls *t, struct ssl_ctx_st *context)
+static unsigned name_psk(SSL *ssl, const char *hint, char *identity, unsigned identity_max, unsigned char *key,
+                         unsigned key_max)
 {
+    const struct pr_admin_tls *t = SSL_CTX_get_app_data(SSL_get_SSL_CTX(ssl));
+    (void)hint;
+    if (identity_max < sizeof t->identity || key_max < sizeof t->psk)
+        return 0;
+    memcpy(identity, t->identity, sizeof t->identity);
+    memcpy(key, t->psk, sizeof t->psk);
+    return sizeof t->psk;
+}
+
+static int refuse_certificate(X509_STORE_CTX *store, void *data)
+{
+    (void)data;
+    X509_STORE_CTX_set_error(store, X509_V_ERR_CERT_REJECTED);
+    return 0;
+}
+
+static bool expect_psk(struct pr_admin_tls *t, SSL_CTX *context)
+{
+    SSL_CTX_set_psk_client_callback(context, name_psk);
+    /* A server that ignores the key must show a certificate. */
+    SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
+    SSL_CTX_set_cert_verify_callback(context, refuse_certificate, NULL);
+    return SSL_CTX_set_app_data(context, t) == 1 && SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1 &&
+           SSL_CTX_set_ciphersuites(context, "TLS_AES_128_GCM_SHA256") == 1;
+}
+
+bool pr_admin_tls_expect(struct pr_admin_tls *t, struct ssl_ctx_st *context)
+{
+    if (!t->on)
+        return expect_psk(t, context);
     SSL_CTX_set_cert_verify_callback(context, check_server, t);
     /* The system's directory is read only as far as needed, unlike its file of all authorities. */
     if (t->ca_file == NULL)
         (void)SSL_CTX_set_default_verify_dir(context);
+    return true;
 }

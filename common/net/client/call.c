@@ -90,6 +90,8 @@ static int judge(struct exchange *x, CURLcode code, const char **reterr_text)
     long number = 0;
     if (code == CURLE_OK && !x->has_head) /* libcurl accepts a header that is cut off */
         code = CURLE_PARTIAL_FILE;
+    if (!x->tls.on && (code == CURLE_SSL_CONNECT_ERROR || code == CURLE_PEER_FAILED_VERIFICATION))
+        return fail(PR_EINVAL, "it does not prove the key that this machine knows for it", reterr_text);
     switch ((int)code) {
     case CURLE_OK:
         (void)x->lib.curl_easy_getinfo(x->curl, CURLINFO_RESPONSE_CODE, &number);
@@ -172,17 +174,17 @@ static void set_address(struct exchange *x, struct pr_arena *arena)
 static CURLcode on_tls(CURL *curl, void *context, void *tls)
 {
     (void)curl;
-    pr_admin_tls_expect(tls, context);
-    return CURLE_OK;
+    return pr_admin_tls_expect(tls, context) ? CURLE_OK : CURLE_SSL_CONNECT_ERROR;
 }
 
-/* admin_tls.h checks the name, and supplies the system's authorities. */
+/* admin_tls.h checks the name, and supplies the system's authorities. With a pre-shared key libcurl must not expect a certificate. */
 static void set_tls(struct exchange *x)
 {
     (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_SSL_CTX_FUNCTION, on_tls);
     (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_SSL_CTX_DATA, &x->tls);
     (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_SSL_VERIFYHOST, 0L);
+    (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_SSL_VERIFYPEER, (long)x->tls.on);
     (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_CAINFO, x->tls.ca_file);
     (void)x->lib.curl_easy_setopt(x->curl, CURLOPT_CAPATH, (char *)NULL);
 }
@@ -225,7 +227,7 @@ static int perform(struct exchange *x, const char **reterr_text)
     uint64_t left_ms = pr_mono_since((pr_mono){x->call->deadline_ms}, pr_clock_now().mono);
     /* Its host is only the name for TLS. */
     const char *url =
-        x->tls.on ? pr_arena_printf(&arena, "https://%s/", in_url(x->tls.server_name, &arena)) : "http://localhost/";
+        pr_admin_tls_is_used(&x->tls) ? pr_arena_printf(&arena, "https://%s/", in_url(x->tls.server_name, &arena)) : "http://localhost/";
     const struct pr_curl_options options = {.url = url,
                                             .ca_file = x->tls.ca_file,
                                             .timeout_ms = PR_MAX(PR_MIN(left_ms, (uint64_t)INT32_MAX), (uint64_t)1),
@@ -251,11 +253,11 @@ static int perform(struct exchange *x, const char **reterr_text)
     return rc;
 }
 
-int pr_http_call(const struct pr_http_call *c, struct http_answer *ret, const char **reterr_text)
+static int call_once(const struct pr_http_call *c, bool secured, struct http_answer *ret, const char **reterr_text)
 {
     struct exchange x = {.call = c};
     struct pr_buf why = {0};
-    if (c->tls.on && c->to.host != NULL && c->to.path == NULL) {
+    if (secured && c->to.host != NULL && c->to.path == NULL) {
         x.tls = c->tls;
         x.tls.server_name = c->tls.server_name != NULL ? c->tls.server_name : c->to.host;
     }
@@ -269,4 +271,10 @@ int pr_http_call(const struct pr_http_call *c, struct http_answer *ret, const ch
     else
         pr_buf_fini(&x.answer.body);
     return rc;
+}
+
+int pr_http_call(const struct pr_http_call *c, struct http_answer *ret, const char **reterr_text)
+{
+    int rc = call_once(c, pr_admin_tls_is_used(&c->tls), ret, reterr_text);
+    return rc == PR_EINVAL && !c->tls.on && c->tls.may_be_old ? call_once(c, false, ret, reterr_text) : rc;
 }

@@ -5,6 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/base/controls/controls.h"
 #include "common/conf/member_admin.h"
+#include "common/join/admin_psk.h"
 
 enum { DEFAULT_TIMEOUT_MS = 30000, PEEK_MS = 5000 };
 
@@ -79,7 +80,7 @@ int cli_api_transport_error(const struct pr_hostport *to, int rc, const char *te
         (void)cli_fail(code, "no scheduler at %s (%s): is postrider running, with this configuration?", pr_buf_cstr(&where),
                        rc == PR_ECLOSED ? "it hung up" : text);
     else if (rc == PR_EINVAL)
-        (void)cli_fail(code, "no TLS with %s (%s): see admin.tls in the configuration", pr_buf_cstr(&where), text);
+        (void)cli_fail(code, "no TLS with %s (%s): " PR_ADMIN_TLS_HINT, pr_buf_cstr(&where), text);
     else if (rc == PR_ETIMEOUT)
         (void)cli_fail(code, "no answer from %s in time", pr_buf_cstr(&where));
     else if (rc == PR_EIO)
@@ -119,27 +120,28 @@ static void warn_in_clear(const struct pr_hostport *to)
     cli_note("warning: the token goes to %s in clear: set admin.tls", to->host);
 }
 
-void cli_http_authorize(const struct pr_hostport *to, const struct pr_config *c, struct pr_buf *headers)
+struct pr_admin_tls cli_http_authorize(const struct pr_hostport *to, const struct pr_config *c, struct pr_buf *headers)
 {
+    const struct pr_admin_tls tls = pr_admin_tls_to_address(c, to);
     const char *token = getenv("POSTRIDER_TOKEN");
     if (token == NULL || token[0] == '\0')
         token = pr_config_admin_token(c);
     if (token == NULL || to->unix_path != NULL)
-        return;
-    if (!pr_config_admin_has_tls(c))
+        return tls;
+    if (!pr_admin_tls_is_used(&tls) && !pr_admin_is_own(c, to))
         warn_in_clear(to);
     pr_buf_printf(headers, "Authorization: Bearer %s\r\n", token);
+    return tls;
 }
 
 int cli_http_request(const struct pr_hostport *to, const struct pr_config *admin, const char *method, const char *path, struct pr_slice body,
                      uint64_t timeout_ms, struct http_answer *ret, const char **reterr_text)
 {
     struct pr_buf headers = {0};
-    if (admin != NULL)
-        cli_http_authorize(to, admin, &headers);
+    const struct pr_admin_tls tls = admin == NULL ? (struct pr_admin_tls){0} : cli_http_authorize(to, admin, &headers);
     const struct pr_http_call call = {.to = PR_SOCKET_OURS(to), .method = pr_slice_str(method), .target = pr_slice_str(path),
                                       .headers = pr_buf_slice(&headers), .body = body, .deadline_ms = cli_now_ms() + timeout_ms,
-                                      .tls = admin == NULL ? (struct pr_admin_tls){0} : pr_admin_tls_of(admin)};
+                                      .tls = tls};
     int rc = pr_http_call(&call, ret, reterr_text);
     pr_buf_fini(&headers);
     return rc;

@@ -50,8 +50,8 @@ int cli_api_transport_error(const struct pr_hostport *to, int rc, const char *te
 /* That exit code alone. */
 int cli_api_transport_code(int rc);
 
-/* Appends the header that cli_http_request would send. */
-void cli_http_authorize(const struct pr_hostport *to, const struct pr_config *c, struct pr_buf *headers);
+/* Appends the header that cli_http_request would send, and returns the TLS that must protect it. */
+struct pr_admin_tls cli_http_authorize(const struct pr_hostport *to, const struct pr_config *c, struct pr_buf *headers);
 /* pr_http_call that prints no errors. admin: for a scheduler the configuration, which gives TLS and, unless $POSTRIDER_TOKEN does, the
  * token; NULL for other servers. */
 PR_MUST_USE int cli_http_request(const struct pr_hostport *to, const struct pr_config *admin, const char *method, const char *path,

@@ -42,14 +42,14 @@ static void start(struct cli_question *q, const struct api *a, const struct cli_
         timeout_ms *= 2;
     if (a->unconfirmed)
         pr_buf_str(&q->headers, PR_HTTP_CONFIRM ": no\r\n");
-    cli_http_authorize(node->at, a->config, &q->headers);
+    const struct pr_admin_tls tls = cli_http_authorize(node->at, a->config, &q->headers);
     q->pending.call =
         (struct pr_http_call){.to = PR_SOCKET_OURS(node->at),
                               .method = pr_slice_str(method),
                               .target = pr_buf_slice(&q->target),
                               .headers = pr_buf_slice(&q->headers),
                               .body = body,
-                              .tls = pr_admin_tls_of(a->config),
+                              .tls = tls,
                               .deadline_ms = cli_now_ms() + timeout_ms + (node->through || v2 ? PASS_ON_MS : 0)};
     for (size_t i = 0; i < CLI_NODES_MAX && q->pending.call.tls.server_name == NULL; i++)
         if (node->at == &a->nodes.found[i])

@@ -6,6 +6,7 @@
 #include "common/base/array.h"
 #include "common/conf/member_admin.h"
 #include "common/conf/roster.h"
+#include "common/join/admin_psk.h"
 #include "common/json/tree.h"
 #include "common/net/bus/bus.h"
 #include "common/net/bus/bus_roles.h"
@@ -41,6 +42,7 @@ static bool ask_at(struct asking *a, const struct pr_hostport *at)
 static bool ask_this_machine(struct asking *a)
 {
     const struct pr_config *c = a->config;
+    a->call.tls = pr_admin_tls_to_address(c, &c->admin.scheduler);
     if (!pr_brokered() || c->admin.scheduler.unix_path == NULL)
         return ask_at(a, &c->admin.scheduler);
     char *roles = pr_bus_role_directory_in(c->runtime_dir);
@@ -74,6 +76,7 @@ static void ask_any(struct asking *a)
         const struct pr_member_addresses given = {pr_slice_str(node->name), pr_arena_take(&arena, &admin),
                                                   pr_slice_str(node->address)};
         const struct pr_hostport at = pr_config_member_admin(c, &given, &arena);
+        a->call.tls = pr_admin_tls_to_key(c, pr_slice_str(node->key));
         if (ask_at(a, &at))
             break;
     }
@@ -178,8 +181,7 @@ void ing_dialect_call(struct inject *in, const struct pr_config *c, const struct
                        .call = {.headers = pr_buf_slice(&headers),
                                 .deadline_ms = pr_clock_now().mono.ms + PATIENCE_MS,
                                 .connect_ms = CONNECT_MS,
-                                .body_max = ANSWER_MAX,
-                                .tls = pr_admin_tls_of(c)}};
+                                .body_max = ANSWER_MAX}};
     if (pr_slice_eq_str(name, "events"))
         list_events(&a, req, rest, out);
     else

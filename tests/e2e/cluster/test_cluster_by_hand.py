@@ -40,7 +40,7 @@ def start(reader):
     run, wait, status = lines("cluster.md", "on each machine: scheduler")
     for name in FOUNDERS:
         said = reader.machines[name].as_root("postrider keys check && postrider config check 2>&1").stdout
-        assert "0 errors, 2 warnings" in said and "cross the network in clear" in said and "dkim.keys is empty" in said
+        assert "0 errors, 1 warning" in said and "dkim.keys is empty" in said
         assert "postrider.yaml: warning: mail goes straight" in said  # about a setting that has no line
         reader.machines[name].leave_running(run)
     reader.machines["edge-1"].leave_running("setpriv --reuid postrider --regid postrider --init-groups postrider-ingress -c /etc/postrider/postrider.yaml")

@@ -246,7 +246,7 @@ def test_the_guides_in_their_order(package):
         def after(line):
             if "postrider doctor" in line:
                 found = sender.findings(machines["mail2"])
-                assert all("in clear" in f["text"] for f in found), found
+                assert not found, found
             if "send test" in line:  # the first machine is down
                 assert "You are unsubscribed" in laptop.run(f"curl -sS -d List-Unsubscribe=One-Click {link}").stdout
 
