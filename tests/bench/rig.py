@@ -68,6 +68,7 @@ class Cgroup:
 def build(directory, name):
     path = os.path.join(directory, name)
     base = [os.path.join(ROOT, "common", "base", f"{f}.c") for f in ("alloc", "buf", "err", "slice", "hex")]
+    base.append(os.path.join(ROOT, "common", "base", "controls", "controls.c"))
     base.append(os.path.join(ROOT, "tests", "bench", "bench_mail.c"))
     subprocess.run(
         [

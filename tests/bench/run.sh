@@ -29,7 +29,7 @@ fi
 export BENCH_POSTRIDER=${BENCH_POSTRIDER:-$root/build/release/bin/postrider}
 for tool in bench_sink bench_load bench_names bench_relay fsync_probe; do
     gcc -std=c17 -D_GNU_SOURCE -O2 -I"$root" -o "$BENCH/bin/$tool" "$here/$tool.c" "$here/bench_mail.c" \
-        "$root"/common/base/{alloc,buf,err,slice,hex}.c -lssl -lcrypto -lxxhash -lm
+        "$root"/common/base/{alloc,buf,err,slice,hex,controls/controls}.c -lssl -lcrypto -lxxhash -lm
 done
 
 # shellcheck disable=SC2016
