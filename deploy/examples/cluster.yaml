@@ -71,7 +71,8 @@ admin:
   #   - {name: operators, role: admin, token: "file:/etc/postrider/admin.token"}
   #   # viewer can read, operator can also change messages and destinations. Only tokens with content can read message content.
   #   - {name: on-call, role: operator, token: "file:/etc/postrider/on-call.token", content: true}
-  # Without TLS the tokens cross the network in clear. One certificate for all nodes needs only the first two settings.
+  # For browsers and your own programs; the cluster encrypts its own calls without it.
+  # One certificate for all nodes needs only the first two settings.
   # tls:
   #   certificate: /etc/postrider/tls/admin.crt
   #   key: /etc/postrider/tls/admin.key

@@ -36,7 +36,7 @@ log:
   # text, json, postfix
   # format: text
 
-# Where the other daemons reach the scheduler. Use tcp://HOST:PORT instead of ipc:// when they run on different machines.
+# Where the other daemons reach the scheduler. For daemons on other machines, see `postrider join --help`.
 bus:
   # address: ipc:///var/lib/postrider/run/bus
   # bulk_address: ipc:///var/lib/postrider/run/bus-bulk

@@ -27,6 +27,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 
 import dnslib  # noqa: E402
 
+from harness.admin import TOKEN  # noqa: E402
 from harness.cli import Cli  # noqa: E402
 from harness.cluster import Cluster  # noqa: E402
 from harness.customers import Customers  # noqa: E402
@@ -71,7 +72,8 @@ class Rig:
         if not hasattr(self.local, "http") or time.monotonic() - self.local.used > 2:
             self.local.http = http.client.HTTPConnection(self.c.listed[0]["admin"], timeout=60)
         text = None if body is None else json.dumps(body).encode()
-        self.local.http.request(method, "/api/v1/" + path, text, {"Content-Type": "application/json"})
+        headers = {"Content-Type": "application/json", "Authorization": "Bearer " + TOKEN}
+        self.local.http.request(method, "/api/v1/" + path, text, headers)
         response = self.local.http.getresponse()
         answer = response.read()
         self.local.used = time.monotonic()

@@ -72,7 +72,7 @@
     {.path = "forwarding.srs.hash_length", .type = CONF_UINT, FIELD(dkim.forwarding.srs.hash_length), .def = "8", .min = 4, .max = 20,
      .help = "Signature length; shorter ones are refused. Addresses made by postsrsd have 4."},
     {.path = "forwarding.srs.max_age", .type = CONF_DURATION, FIELD(dkim.forwarding.srs.max_age_ms), .def = "21d", MS, .min = DAY,
-     .max = 365 * DAY, .help = "Mail to an older address is refused. Whole days, from the arrival of the forwarded message."},
+     .max = 365 * DAY, .help = "Mail to an older address is refused. Whole days, from about the time when the message left."},
     {.path = "forwarding.srs.submitted", .type = CONF_BOOL, FIELD(dkim.forwarding.srs.submitted), .def = "false",
      .help = "Also rewrite foreign senders of clients that may relay, such as a mailbox server that redirects mail."},
     {.path = "forwarding.srs.exempt", .type = CONF_DOMAIN, .flags = CONF_F_LIST, FIELDS(dkim.forwarding.srs.exempt, dkim.forwarding.srs.n_exempt),

@@ -5,7 +5,8 @@
     {.path = "rollback_to", .type = CONF_CHOICE, FIELD(rollback_to), .choices = "0.6.0", .def_help = "none",
      .reload = PR_CONF_RESTART,
      .help = "After an upgrade from this release, the queue stays readable for it, and features that store new kinds of data wait. "
-             "The upgrade is final once all schedulers have started without the setting."},
+             "The upgrade is final once all schedulers have started without the setting. The variable POSTRIDER_ROLLBACK_TO "
+             "also sets it."},
     {.path = "hostname", .type = CONF_FQDN, FIELD(hostname), .def_help = "the machine's name", .reload = PR_CONF_RESTART,
      .help = "Name of this server in the banner, EHLO, Received fields and bounces. It needs forward-confirmed reverse DNS, or other "
              "servers may refuse its mail."},
@@ -44,7 +45,8 @@
 
     SECTION("bus", "The connection between the daemons and the scheduler."),
     {.path = "bus.address", .type = CONF_ENDPOINT, FIELD(bus.address), .def_help = "ipc://<runtime_dir>/bus",
-     .reload = PR_CONF_RESTART, .help = "Control messages: ipc://PATH on one machine, tcp://HOST:PORT between machines."},
+     .reload = PR_CONF_RESTART, .help = "Control messages: ipc://PATH, or tcp://HOST:PORT, which is not encrypted. Other machines "
+                                        "should join instead."},
     {.path = "bus.bulk_address", .type = CONF_ENDPOINT, FIELD(bus.bulk_address),
      .def_help = "ipc://<runtime_dir>/bus-bulk", .reload = PR_CONF_RESTART,
      .help = "A separate address for message bodies, so that they never delay control messages."},
@@ -178,7 +180,8 @@
     {.path = "admin.oidc.ca_file", .type = CONF_PATH, FIELD(admin.oidc.ca_file), .def_help = "the system's authorities",
      .help = "PEM file with the CAs that sign the provider's certificate."},
     SECTION("admin.tls", "TLS for the scheduler's admin API and dashboard. With any of these settings all of their TCP addresses speak "
-                         "HTTPS, and so do the postrider command and the schedulers to each other. Set them on all machines."),
+                         "HTTPS, and so do the postrider command and the schedulers to each other. Set them on all machines. "
+                         "Without them, a cluster encrypts its own calls with its keys."),
     {.path = "admin.tls.certificate", .type = CONF_PATH, FIELD(admin.tls.certificate), .reload = PR_CONF_RESTART,
      .help = "PEM file with the certificate chain, leaf first. A changed file is reloaded. A scheduler that presents this same "
              "certificate is trusted without further checks."},

@@ -84,7 +84,7 @@ def test_suspend_by_keyboard(overview, shared):
     overview.key("Enter", "\r")
     overview.wait("document.querySelector('#drawer').innerText.includes('Resume now')", "suspended")
     d = shared.api.get("/api/v1/destinations/campus.example")
-    assert d["suspension"]["reason"] == "asked by phone" and d["suspension"]["until_ms"], d
+    assert d["suspension"]["reason"] == "asked by phone" and d["suspension"]["until_ms"] is None, d
     overview.key("Escape")
     overview.wait("!document.querySelector('#drawer').open")
 
