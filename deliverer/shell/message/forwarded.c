@@ -2,6 +2,7 @@
 
 #include "common/conf/receiving/forwarding.h"
 #include "common/mailauth/srs.h"
+#include "deliverer/shell/message/personal.h"
 
 void dlv_job_forward(const struct dlv_worker *w, struct job *job)
 {
@@ -14,9 +15,8 @@ void dlv_job_forward(const struct dlv_worker *w, struct job *job)
         return;
     struct srs_rules rules = {.domain = pr_slice_str(f->srs.domain), .secret = pr_slice_str(f->srs.secret), .hash_length = f->srs.hash_length};
     pr_mail_domain_normalize(a.domain, &domain);
-    /* The day is that of the arrival or release: a host that greylists must see the same sender in every attempt. */
     if (pr_config_rewrites_sender(w->set->config, e->submitted, pr_buf_slice(&domain), job->group.domain) &&
-        pr_srs_forward(&rules, &a, e->timing.release.ms > e->arrival.ms ? e->timing.release : e->arrival, &sender))
+        pr_srs_forward(&rules, &a, dlv_return_path_date(e, f->srs.max_age_ms), &sender))
         e->sender = pr_arena_dup(&job->arena, pr_buf_slice(&sender));
     pr_buf_fini(&domain);
     pr_buf_fini(&sender);

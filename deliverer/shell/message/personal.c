@@ -15,11 +15,10 @@
 
 static struct verp_name name_of(const struct job *job) { return (struct verp_name){job->core.shard, job->core.ref.msg_id, job->core.ref.group, 0}; }
 
-/* Hosts that greylist need the same return path again, but mail that has waited for weeks needs one that is still valid. */
-static pr_wall sent_at(const struct mail_envelope *e, const struct verp_rules *rules)
+pr_wall dlv_return_path_date(const struct mail_envelope *e, uint64_t max_age_ms)
 {
     uint64_t start_ms = PR_MAX(e->timing.release.ms, e->arrival.ms), now_ms = pr_clock_now().wall.ms;
-    return (pr_wall){now_ms < start_ms ? start_ms : now_ms - (now_ms - start_ms) % (rules->max_age_ms / 4)};
+    return (pr_wall){now_ms < start_ms ? start_ms : now_ms - (now_ms - start_ms) % (max_age_ms / 4)};
 }
 
 void dlv_job_own_fields(const struct dlv_worker *w, struct job *job)
@@ -52,7 +51,7 @@ void dlv_job_own_fields(const struct dlv_worker *w, struct job *job)
         job->link = pr_arena_dup(&job->arena, pr_slice_eq_str(e->placeholder, MAIL_TAG_PLACEHOLDER) ? for_tags : plain);
     pr_buf_fini(&link);
     if (f->n_complaint_addresses > 0)
-        (void)!pr_verp_field(&rules, &name, sent_at(e, &rules), &fields);
+        (void)!pr_verp_field(&rules, &name, dlv_return_path_date(e, rules.max_age_ms), &fields);
     job->own_fields = pr_arena_take(&job->arena, &fields);
     wish.list = e->list;
     wish.tags = PR_SLICE_LIT("");
@@ -135,7 +134,7 @@ void dlv_job_return_path(const struct dlv_worker *w, struct job *job)
     if (domain.len == 0)
         domain = pr_slice_from(e->sender, pr_slice_rfind(e->sender, '@') + 1);
     pr_config_verp_rules(w->set->config, &rules);
-    if (pr_verp_address(&rules, &name, sent_at(e, &rules), domain, &path) && pr_is_ascii(pr_buf_slice(&path)))
+    if (pr_verp_address(&rules, &name, dlv_return_path_date(e, rules.max_age_ms), domain, &path) && pr_is_ascii(pr_buf_slice(&path)))
         job->mail.return_path = pr_arena_dup(&job->arena, pr_buf_slice(&path));
     pr_buf_fini(&path);
 }

@@ -1,11 +1,14 @@
 /* personal.h - what only one recipient of a message gets: a signed return path, a signed field for complaints, an unsubscribe link.
- * They are the same in every attempt, which hosts that greylist need. Thread: that of the worker. */
+ * They stay the same for days, which hosts that greylist need. Thread: that of the worker. */
 #ifndef PR_DELIVERER_SHELL_PERSONAL_H
 #define PR_DELIVERER_SHELL_PERSONAL_H
 
 #include "deliverer/shell/job.h"
 #include "deliverer/shell/worker_state.h"
 
+/* The time from which the age of a return path counts. It changes only after a quarter of the maximum, so that mail
+ * which has waited for weeks still leaves with a valid one. */
+pr_wall dlv_return_path_date(const struct mail_envelope *e, uint64_t max_age_ms);
 /* Sets job->own_fields and job->proof. Call it before rewrite.generic changes the recipient: they must name the
  * address that the queue has. */
 void dlv_job_own_fields(const struct dlv_worker *w, struct job *job);

@@ -155,13 +155,17 @@ def test_a_key_lasts_26_hours(box):
 
 
 def test_late_mail_has_a_valid_return_path(box):
-    start(box, feedback={"max_age": "4d"}, queue={"delay_warning": "0"})
+    srs = {"domain": "srs.example", "secret": "what nobody can guess", "submitted": True, "max_age": "4d"}
+    feedback = {"max_age": "4d", "verp": {"classes": ["normal"]}}
+    box.start(config={"ingress": {"own_domains": ["srs.example"]}, "feedback": feedback, "forwarding": {"srs": srs}})
     cli = Cli(box)
     cli.ok("dest", "suspend", "dest.example")
     box.submit("reader@dest.example")
+    box.submit("alias@dest.example", mail(extra="X-Class: transactional\r\n"), sender="ann@far.example")
     pass_hours(box, 6 * 24, step=72)
     cli.ok("dest", "resume", "dest.example")
-    path = box.sink.one("reader@dest.example").sender
-    assert is_return_path(path)
-    with box.smtp() as c:
-        c.envelope("", path)
+    own, forwarded = (box.sink.one(f"{name}@dest.example").sender for name in ("reader", "alias"))
+    assert is_return_path(own) and forwarded.startswith("SRS0")
+    for path in (own, forwarded):
+        with box.smtp() as c:
+            c.envelope("", path)
