@@ -141,6 +141,24 @@ def test_a_lasting_forward_step(kind):
 
 
 @pytest.mark.advances_clock
+def test_mail_is_scheduled_before_the_queue_sees_a_step(box):
+    clock = Clock(box.dir)
+    box.start(["scheduler", "deliverer"], config={**CONFIG, "timing": {"future_release": True}})
+    clock.ahead(7)
+    clock.start(box.processes["ingress"])
+    box.wait_ready()
+    box.submit("later@dest.example", params=" HOLDFOR=7200")
+    time_of_all.set(time.time() + 7 * time_of_all.DAY)
+    clock.ahead(0)
+    wait_until(lambda: wrong_clock(box.api))
+    time_of_all.advance(3600, step=3600)
+    wait_until(lambda: not wrong_clock(box.api), 120)
+    stays(lambda: not box.sink.all(), 30)
+    time_of_all.advance(3600, step=3600)
+    wait_until(lambda: box.sink.all("later@dest.example"), 120)
+
+
+@pytest.mark.advances_clock
 def test_a_stall_sets_no_clock_back():
     """A follower wakes up with an entry that it got just before."""
     with contextlib.closing(Cluster("stall", CONFIG)) as c:

@@ -127,7 +127,7 @@ def day_of(answer):
 def test_two_campaigns_share_a_rate(box, reason, config):
     start(box, queue={"shards": 1}, **config)
     assert seconds_left(ask(box, reason, domains="dest.example:60000", tenant="shop")) == pytest.approx(10000, rel=0.1)
-    Cli(box).ok("tenant", "suspend", "shop")
+    Cli(box).ok("tenant", "suspend", "shop", "--for", "1h")
     mailing(box, "large", 150)
     mailing(box, "small", 40)
     [suspension] = box.api.get("/api/v2/suspensions")["suspensions"]
@@ -158,11 +158,14 @@ def test_scheduled_mail_is_not_deferred(box):
     assert "has scheduled" in Cli(box).ok("dest", "list")
 
 def test_a_later_warm_up_with_many_small_destinations(box):
-    start(box, **warming(in_days=1), limits=[{"destination": "*", "connections": 1}], queue={"shards": 1})
+    queue = {"shards": 1, "lifetimes": [{"tenant": "brief", "lifetime": "6d"}]}
+    start(box, **warming(in_days=1), limits=[{"destination": "*", "connections": 1}], queue=queue)
     mailing(box, "spring", 340, "d{}.example")
     answer = ask(box, "warmup", campaign="spring")
     assert (answer["messages"], day_of(answer)) == (340, 4)  # 50, 75, 110 and 170 a day
-    assert "will expire first" in ask(box, "warmup", domains=":5000")["why"]
+    assert day_of(ask(box, "warmup", domains=":5000")) > 6
+    brief = ask(box, "warmup", domains=":5000", tenant="brief")
+    assert "will expire first" in brief["why"] and brief["too_large"]
     said = Cli(box).run("send", "test", "--to", "ann@dest.example", "--timeout", "3s").stdout
     assert "warm-up" in said and "\ncure " in said
     assert "until its warm-up starts" in Cli(box).run("doctor").stdout
