@@ -105,6 +105,7 @@ def test_a_directory(box):
     wait_until(lambda: not problem(box), 60)
 
     lose_disk(box)
+    cli.ok("queue", "init")
     box.start(config={**WAITS, "backup": backup})
     assert "belongs to the cluster" in fails(cli, "backup", "now"), (
         "an empty cluster must not push the good backups out"

@@ -188,6 +188,7 @@ def test_storage_of_another_cluster_gets_nothing():
         wait_until(lambda: os.listdir(f"{to}/journal"), 60, "its own journal", advance=True)
         box.stop()
         shutil.rmtree(f"{box.dir}/data")
+        Cli(box).ok("queue", "init")
         box.start(["scheduler"])
         assert "belongs to the cluster" in wait_until(lambda: behind(box), 120, "the operator is told", advance=True)[0]
         assert len(os.listdir(f"{to}/journal")) == 1
