@@ -77,10 +77,10 @@ static int load(struct broker *b)
     return made ? prepare_files(b) : 0;
 }
 
-static int in_turn(struct broker *b, enum pr_broker_op op)
+static int load_in_turn(struct broker *b, int flags)
 {
     pthread_mutex_lock(&b->loading);
-    int rc = op == PR_BROKER_LOAD ? load(b) : prepare_files(b), error = errno;
+    int rc = flags == PR_BROKER_ACCEPTED ? prepare_files(b) : load(b), error = errno;
     pthread_mutex_unlock(&b->loading);
     return rc == 0 ? 0 : refuse(error);
 }
@@ -174,8 +174,8 @@ static int carry_out(struct task *t, const struct pr_broker_request *r)
     const char *path = r->path;
     enum pr_grant grant = pr_grants_find(&t->broker->grants, path);
     bool is_socket = grant == PR_GRANT_SOCKET || grant == PR_GRANT_PUBLIC_SOCKET;
-    if (r->op == PR_BROKER_LOAD || r->op == PR_BROKER_RELOADED)
-        return in_turn(t->broker, r->op);
+    if (r->op == PR_BROKER_LOAD)
+        return load_in_turn(t->broker, r->flags);
     if (r->op == PR_BROKER_KNOWS && grant != PR_GRANT_NONE)
         return 0;
     if (r->op == PR_BROKER_OPEN && grant != PR_GRANT_NONE && !is_socket)

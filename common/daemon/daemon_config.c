@@ -287,7 +287,7 @@ static int until_restart(struct pr_daemon *d, struct pr_config **now)
 static void confirm_reload(struct pr_daemon *d, struct pr_buf *outcome)
 {
     if (pr_brokered())
-        (void)pr_broker_ask(PR_BROKER_RELOADED, "", 0);
+        (void)pr_broker_ask(PR_BROKER_LOAD, "", PR_BROKER_ACCEPTED);
     struct pr_wait wait = pr_wait_begin(APPLY_MS);
     if (d->ops->await_threads != NULL)
         d->ops->await_threads(d->data, &wait);

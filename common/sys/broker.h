@@ -32,8 +32,9 @@ enum pr_broker_op {
     PR_BROKER_COMMIT, /* replaces the file by that, durably */
     PR_BROKER_UNLINK,
     PR_BROKER_DKIM_RECORD, /* returns a descriptor with the DNS record of a private key, which stays secret */
-    PR_BROKER_RELOADED,    /* the daemon has accepted the configuration of the last load */
 };
+/* As the flags of a LOAD, which then reads nothing: the daemon has accepted the configuration of the last one. */
+enum { PR_BROKER_ACCEPTED = 1 };
 /* One message on a SOCK_SEQPACKET socket. It is answered at once by an errno, or by 0 and a socket for the result, so
  * that a file that hangs stops only the thread that wants it. The result is an errno or 0, perhaps with a
  * descriptor. */
