@@ -98,8 +98,9 @@ def give(path, user):
 def take_over(data_dir):
     """Root's `restore` and `join` give their files to the user `postrider`, or to `nobody`."""
     top = pathlib.Path(data_dir)
+    given = {user.pw_uid for user in pwd.getpwall() if user.pw_name in ("postrider", "nobody")}
     for path in (top, top / "cluster", *top.glob("cluster/*")):
-        if path.exists() and path.owner() in ("postrider", "nobody"):
+        if path.exists() and path.stat().st_uid in given:
             give(path, OWNER)
 
 
