@@ -5,7 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
-#include "common/conf/last_queue.h"
+#include "common/conf/load/last_queue.h"
 #include "common/sys/clock.h"
 #include "common/wire/version.h"
 #include "scheduler/member/access.h"

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/last_queue.h"
+#include "common/conf/load/last_queue.h"
 #include "common/conf/shares.h"
 #include "common/net/bus/bus_roster.h"
 #include "common/sys/clock.h"

@@ -5,7 +5,7 @@
 
 #include "common/base/scan.h"
 #include "common/conf/joined.h"
-#include "common/conf/last_queue.h"
+#include "common/conf/load/last_queue.h"
 #include "common/sys/clock.h"
 #include "common/sys/file.h"
 

@@ -1,7 +1,7 @@
 /* stamp.h - notices that an older queue has taken the place of the one that last ran on this machine.
  *
  * A scheduler raises a number when it starts and when it stops: first in the queue's directory, then beside the
- * configuration (common/conf/last_queue.h). So only an older directory can have the lower one.
+ * configuration (common/conf/load/last_queue.h). So only an older directory can have the lower one.
  *
  * Owns: nothing. Thread: the main one. */
 #ifndef PR_SCHEDULER_SHARD_STALE_STAMP_H

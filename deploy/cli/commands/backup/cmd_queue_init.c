@@ -2,7 +2,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
-#include "common/conf/last_queue.h"
+#include "common/conf/load/last_queue.h"
 #include "deploy/cli/base/commands.h"
 
 int cli_cmd_queue_init(struct cli *c)

@@ -2,8 +2,8 @@
  * from the data disk, so it is still there when that is not mounted, or was reverted.
  *
  * Owns: nothing. Thread: any. Errors: 0 or an errno. */
-#ifndef PR_CONF_LAST_QUEUE_H
-#define PR_CONF_LAST_QUEUE_H
+#ifndef PR_CONF_LOAD_LAST_QUEUE_H
+#define PR_CONF_LOAD_LAST_QUEUE_H
 
 #include "common/conf/config.h"
 

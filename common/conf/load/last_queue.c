@@ -1,4 +1,4 @@
-#include "common/conf/last_queue.h"
+#include "common/conf/load/last_queue.h"
 
 #include <errno.h>
 #include <inttypes.h>
