@@ -8,7 +8,7 @@ from .. import feedback
 from ..admin import Admin
 from ..inject import Api
 from ..smtp import Smtp
-from .world import DOMAIN, FEEDBACK_LOOP, LINKS, SENDER
+from .world import DOMAIN, FEEDBACK_LOOP, LINKS, PERSON, SENDER
 
 FIELDS = {
     "own link": {"List-Unsubscribe": f"<https://{DOMAIN}/leave>", "List-Unsubscribe-Post": feedback.CLICK},
@@ -57,6 +57,12 @@ def by_smtp(world, machine, mail):
             assert reply == 250, reply
 
 
+def by_person(world, machine, mail):
+    [to] = mail.recipients
+    with world.smtp_of(machine) as client:
+        client.message(PERSON, to, f"From: {PERSON}\r\nTo: {to}\r\nSubject: {mail.subject}\r\n\r\nHello.\r\n".encode())
+
+
 def by_application(world, machine, mail):
     """With the lines that `app add` has printed. Where they have two secrets, the second is for newsletters."""
     secret = world.app_secrets[-1 if mail.list_sign else 0]
@@ -73,7 +79,7 @@ def by_application(world, machine, mail):
     assert status == 200, answer
 
 
-WAYS = {"json": by_json, "stream": by_stream, "smtp": by_smtp, "app": by_application}
+WAYS = {"json": by_json, "stream": by_stream, "smtp": by_smtp, "app": by_application, "person": by_person}
 
 
 def unsubscribe(machine, content):
@@ -83,8 +89,16 @@ def unsubscribe(machine, content):
     assert status == 200, answer
 
 
-def complain(machine, content):
+def report(machine, to, content):
     with Smtp(("127.0.0.1", machine.listen_port), timeout=60, source=feedback.STRANGER) as client:
-        client.envelope("", FEEDBACK_LOOP)
-        reply = client.data(feedback.complaint(content))
+        client.envelope("", to)
+        reply = client.data(content)
         assert reply == 250, reply
+
+
+def complain(machine, content):
+    report(machine, FEEDBACK_LOOP, feedback.complaint(content))
+
+
+def bounce(machine, to, arrival):
+    report(machine, arrival.sender, feedback.status(to, "failed", "5.1.1", arrival.content))

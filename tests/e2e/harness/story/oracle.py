@@ -5,7 +5,7 @@ import dataclasses
 import math
 
 from ..clock import DAY
-from .plan import DAYS, LIFETIME_DAYS, Mail, provider_of
+from .plan import DAYS, LIFETIME_DAYS, RETURNED, UNKNOWN, WARM_UP_DAYS, Mail, provider_of
 from .troubles import HOUR
 
 PERSONAL_WITHIN = 20  # seconds
@@ -16,7 +16,8 @@ SILENCE = 10  # seconds without a delivery, after which an unreachable provider 
 RELAY = "relay"
 KINDS = {
     "notice": "the sender got a delay notice for list mail, or a notice without a reason",
-    "expired": "a newsletter that fits the budget did not reach a reader",
+    "untold": "an accepted recipient did not get the message, and neither a bounce nor an event told its sender",
+    "expired": "a newsletter did not reach a reader",
     "late-newsletter": "a newsletter waited overnight although a budget or the relay had room",
     "late-code": "a login code, receipt or password reset was late",
     "dropped": "a login code, receipt or password reset never arrived",
@@ -40,6 +41,7 @@ class Arrival:
     source: str  # the client's address, or RELAY
     content: bytes
     node: str  # as it has named itself in EHLO
+    sender: str  # of the envelope
 
 
 @dataclasses.dataclass
@@ -51,6 +53,11 @@ class Letter:
     skipped: float
     arrivals: list[Arrival] = dataclasses.field(default_factory=list)
     notices: list[Arrival] = dataclasses.field(default_factory=list)
+    failure_seen: bool = False  # as an event, or in a bounce that went straight to the sender
+
+    @property
+    def bounces(self):
+        return [notice for notice in self.notices if b"Action: failed" in notice.content]
 
     @property
     def arrived_at(self):
@@ -100,7 +107,8 @@ class Oracle:
         return self.opt_outs[letter.to][0] if letter.mail.list_sign and letter.to in self.opt_outs else math.inf
 
     def awaited_until(self, letter):
-        return min(letter.arrived_at, self.left_at(letter), letter.mail.at + LIFETIME_DAYS * DAY)
+        expiry = letter.mail.at + (LIFETIME_DAYS + WARM_UP_DAYS * bool(letter.mail.list_sign)) * DAY
+        return min(letter.arrived_at, self.left_at(letter), expiry, *(bounce.at for bounce in letter.bounces))
 
     def awaited(self, now):
         return [x for x in self.letters.values() if not x.arrivals and now < self.awaited_until(x)]
@@ -133,19 +141,19 @@ class Oracle:
     # ---- the rules; each yields (kind, what happened)
 
     def check_newsletter(self, letter):
-        expiry = letter.mail.at + LIFETIME_DAYS * DAY
         if letter.arrivals and letter.arrived_at > self.left_at(letter):
             at, how = self.opt_outs[letter.to]
             yield f"after-{how}", f"{letter}, who left on day {at // DAY:.0f}"
-        if not letter.arrivals and self.left_at(letter) > expiry:
+        if not letter.arrivals and self.left_at(letter) == math.inf:
             yield "expired", str(letter)
-        nights = range(letter.mail.at // DAY, int(self.awaited_until(letter) // DAY))
+        nights = range(letter.mail.at // DAY, min(DAYS, int(self.awaited_until(letter) // DAY)))
         if days := [day for day in nights if self.has_room(provider_of(letter.to), day)]:
             yield "late-newsletter", f"{letter} could have left on day {days[0]}"
 
     def check_personal(self, letter):
         if not letter.arrivals:
-            yield "dropped", str(letter)
+            if letter.to != UNKNOWN:
+                yield "dropped", str(letter)
             return
         took = letter.arrivals[0].skipped - letter.skipped
         excused = self.is_hindered(letter, letter.mail.at) and self.is_hindered(letter, letter.arrived_at)
@@ -155,9 +163,12 @@ class Oracle:
     def check_notices(self, letter):
         delayed = sum(b"Action: delayed" in notice.content for notice in letter.notices)
         may_warn = not letter.mail.list_sign and letter.arrived_at >= letter.mail.at + DELAY_WARNING
-        may_bounce = not letter.arrivals and self.left_at(letter) > letter.mail.at + LIFETIME_DAYS * DAY
+        fails = not letter.arrivals or letter.to == RETURNED
+        may_bounce = fails and self.left_at(letter) == math.inf
         if delayed > may_warn or len(letter.notices) - delayed > may_bounce:
             yield "notice", f"about {letter}"
+        if fails and not letter.bounces and not letter.failure_seen:
+            yield "untold", str(letter)
 
     def check_letters(self):
         for letter in self.letters.values():

@@ -1,5 +1,6 @@
 """What a seed stands for: the sender's set-up, and who does what when. Times are seconds from the first midnight."""
 
+import collections
 import dataclasses
 import random
 
@@ -7,12 +8,14 @@ from ..clock import DAY
 from .troubles import HOUR, TROUBLES, Trouble
 
 DAYS, LIFETIME_DAYS = 35, 5
+WARM_UP_DAYS = 30  # for which waiting for a budget uses no lifetime
 EVENING = 23 * HOUR + 300  # list mail may now use most of the room that was kept for other mail
 NEW_DAY = 60  # the budgets have been renewed
 PERSONAL_A_DAY = 2  # for each provider; the smallest budget keeps room for so many
 DOMAINS = {"google": ["gmail.com"], "yahoo": ["yahoo.com"], "other": ["one.example", "two.example"]}
 STANDARD_CALENDAR = [50, 75, 110, 170, 250, 380, 570, 850, 1300, 1900]  # no list here gets further
 APPLICATIONS = ["django", "ghost", "symfony", "laravel", "rails", "mailgun"]
+UNKNOWN, RETURNED = "unknown@one.example", "returned@two.example"  # refused at once; accepted, and bounced later
 
 
 def provider_of(address):
@@ -49,6 +52,12 @@ class Complaint:
 
 
 @dataclasses.dataclass
+class LaterBounce:
+    at: float
+    subject: str
+
+
+@dataclasses.dataclass
 class AppAdd:
     at: float
     kind: str
@@ -69,7 +78,7 @@ class Plan:
     calendar: list[int]
     relay: Relay | None
     troubles: list[Trouble] = dataclasses.field(default_factory=list)
-    events: list[Mail | Unsubscribe | Complaint | AppAdd] = dataclasses.field(default_factory=list)
+    events: list[Mail | Unsubscribe | Complaint | LaterBounce | AppAdd] = dataclasses.field(default_factory=list)
 
     def __str__(self):
         return (
@@ -143,6 +152,26 @@ class Author:
             self.issues.append(Mail(self.mail_at[day], f"issue-{number}", readers, way, class_, sign))
         self.plan.events += [AppAdd(self.mail_at[self.app_day], self.dice.choice(APPLICATIONS)), *self.issues]
 
+    def draw_long_list(self):
+        """The first issue of a weekly newsletter takes longer than a message's lifetime, unless that is too costly."""
+        first = self.issues[0]
+        budget = self.plan.addresses * self.plan.calendar[0]
+        if self.plan.daily or budget > 16:
+            return
+        [(main, n)] = collections.Counter(map(provider_of, first.recipients)).most_common(1)
+        beyond = self.plan.addresses * sum(self.plan.calendar[:LIFETIME_DAYS]) + budget
+        first.recipients = first.recipients + [f"more{i}@{DOMAINS[main][0]}" for i in range(beyond - n)]
+
+    def draw_peoples_mail(self):
+        """Ann reads no events. She writes twice to an unknown address, which is suppressed by the second time."""
+        dice = random.Random(f"{self.plan.seed} people")
+        troubled = {t.begins // DAY + later for t in self.plan.troubles for later in range(2)}
+        quiet = [day for day in range(DAYS - 1) if day not in self.busy_days and day not in troubled]
+        recipients = dice.sample([UNKNOWN, UNKNOWN, RETURNED, "colleague@gmail.com"], 4)
+        for day, to in zip(sorted(dice.sample(quiet, 4)), recipients, strict=True):
+            mail = Mail(self.mail_at[day], f"letter-{day}", [to], "person", None)
+            self.plan.events += [mail, LaterBounce(mail.at + 600, mail.subject)] if to == RETURNED else [mail]
+
     def draw_opt_outs(self):
         """Each comes just before an issue. The second issue has no link of ours that could name its reader."""
         readers = self.dice.sample(self.regulars, 4)
@@ -191,4 +220,6 @@ def draw(seed, nodes=None, trouble=None):
     author.draw_issues()
     author.draw_opt_outs()
     author.draw_personal_mail()
+    author.draw_long_list()
+    author.draw_peoples_mail()
     return plan

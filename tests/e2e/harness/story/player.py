@@ -2,6 +2,7 @@
 
 import collections
 import contextlib
+import datetime
 import functools
 import math
 import random
@@ -13,9 +14,9 @@ from ..admin import ApiError
 from ..clock import DAY
 from . import clients
 from .oracle import PERSONAL_WITHIN, RELAY, Arrival, Estimate, Oracle
-from .plan import DAYS, EVENING, NEW_DAY, AppAdd, Complaint, Mail, Unsubscribe, provider_of
+from .plan import DAYS, EVENING, NEW_DAY, RETURNED, AppAdd, Complaint, LaterBounce, Mail, Unsubscribe, provider_of
 from .troubles import HOUR
-from .world import TICK, World
+from .world import PERSON, TICK, World
 
 NEW_DAY_PATIENCE = 6  # an unused ticket of a budget returns after four seconds
 TROUBLE_PATIENCE = 8  # after a jump, links take three seconds to return, and only attempts can show a trouble
@@ -53,11 +54,25 @@ class Player:
     def record(self, transaction, source):
         text, is_notice = transaction.content.decode(), not transaction.sender
         at = transaction.dot - self.world.first_midnight
-        arrival = Arrival(at, clock.skipped(), source, transaction.content, transaction.session.helo)
+        arrival = Arrival(
+            at, clock.skipped(), source, transaction.content, transaction.session.helo, transaction.sender
+        )
         subject = re.findall(r"\nSubject: (.*)\r", text)[-1]
         about = re.findall(r"\nFinal-Recipient: rfc822; *(\S+)", text) if is_notice else []
         for to in about or transaction.rcpts:
             self.oracle.arrived(subject, to, arrival, is_notice)
+
+    def read_events(self):
+        """A newsletter's sender learns from the event log that a reader who has left did not get it."""
+        machines = self.world.having("scheduler")
+        for x in self.oracle.letters.values():
+            if machines and self.oracle.left_at(x) < math.inf and not (x.arrivals or x.failure_seen):
+                events = machines[0].admin().get("/api/v2/log", recipient=x.to)["events"]
+                ids = {e["id"] for e in events if e["event"] == "accepted" and self.day_of(e) == x.mail.at // DAY}
+                x.failure_seen = any(e["event"] == "deleted" and e["id"] in ids for e in events)
+
+    def day_of(self, event):
+        return (datetime.datetime.fromisoformat(event["time"]).timestamp() - self.world.first_midnight) // DAY
 
     # ---- expected times
 
@@ -144,6 +159,7 @@ class Player:
             self.let_mail_flow(TICK)
             self.world.tick_until(self.is_calm)
             self.ask_about_queue()
+            self.read_events()
             self.world.tick(max(0, min(until, self.next_stop()) - self.world.now()))
             self.note("the clock has jumped")
             self.world.tick()
@@ -161,6 +177,8 @@ class Player:
                 self.world.add_application(event.kind)
             case Unsubscribe() | Complaint():
                 self.opt_out(event, machine)
+            case LaterBounce():
+                self.bounce_later(self.oracle.letters[event.subject, RETURNED], machine)
 
     def submit(self, mail, machine):
         """A newsletter takes what it can get before the next message comes."""
@@ -193,6 +211,16 @@ class Player:
         self.world.settle()
         self.oracle.opt_outs[event.reader] = self.world.now(), type(event).__name__.lower()
 
+    def bounce_later(self, letter, machine):
+        """Through a relay, the message has kept its envelope sender."""
+        self.world.tick_until(self.is_calm)
+        for arrival in letter.arrivals:
+            if arrival.sender == PERSON:
+                letter.failure_seen = True
+            else:
+                clients.bounce(machine, letter.to, arrival)
+        self.let_mail_flow(PERSONAL_WITHIN)
+
     def disturb(self, step):
         self.note(step.__qualname__)
         self.let_mail_flow(TICK)
@@ -209,6 +237,7 @@ class Player:
             step()
         self.pass_time(DAYS * DAY)
         self.let_mail_flow(TICK)
+        self.read_events()
         self.oracle.notifications = self.world.notifications
         return self.oracle.violations()
 

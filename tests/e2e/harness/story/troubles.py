@@ -63,7 +63,7 @@ class ProviderDefers(ProviderDown):
         world.receivers[self.provider].rules["rcpt"] = "451 4.3.0 Temporary system problem"
 
     def end(self, world):
-        del world.receivers[self.provider].rules["rcpt"]
+        world.receivers[self.provider].rules["rcpt"] = world.at_rcpt
 
 
 class AllCrash(Trouble):

@@ -15,10 +15,11 @@ from ..joined import Joined
 from ..ports import free_port
 from ..receivers import Webhook
 from ..wait import Deadline
-from .plan import DOMAINS, STANDARD_CALENDAR
+from .plan import DOMAINS, STANDARD_CALENDAR, UNKNOWN
 
 DOMAIN = init_settings.DOMAIN
 SENDER, FEEDBACK_LOOP, LINKS = f"shop@{DOMAIN}", f"fbl@bounces.{DOMAIN}", f"https://mail.{DOMAIN}"
+PERSON = f"ann@{DOMAIN}"
 HOSTS = {"google": "127.0.0.3", "yahoo": "127.0.0.4", "other": "127.0.0.5", "relay": "127.0.0.6"}
 EXCHANGERS = {"gmail.com": "gmail-smtp-in.l.google.com", "yahoo.com": "mta5.am0.yahoodns.net"}
 TICK = 1  # second; a peer counts as lost after three
@@ -31,7 +32,7 @@ class World(Joined):
         super().__init__(f"story {plan.seed}")
         self.plan, self.elections, self.threads = plan, Elections(self.dir), idle.Threads()
         self.first_midnight = time.time() // clock.DAY * clock.DAY
-        self.receivers = {name: self.new_sink(host=host) for name, host in HOSTS.items()}
+        self.receivers = {name: self.new_sink(host=host, rules={"rcpt": self.at_rcpt}) for name, host in HOSTS.items()}
         for provider, domains in DOMAINS.items():
             for domain in domains:
                 self.dns.mx(domain, (10, EXCHANGERS.get(domain, f"mx.{domain}"), HOSTS[provider]))
@@ -39,6 +40,10 @@ class World(Joined):
         self.token, self.app_secrets = new_token(self, "news"), []
         self.chat, self.notifications = Webhook(self.on_notification), []
         self.overrides = merge(self.additions(), settings)
+
+    @staticmethod
+    def at_rcpt(_session, to):
+        return "550 5.1.1 User unknown" if to == UNKNOWN else None
 
     def on_notification(self, post):
         self.notifications.append((self.now(), json.loads(post.body)))
