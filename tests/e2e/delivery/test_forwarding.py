@@ -123,8 +123,10 @@ def test_senders_of_clients_who_may_relay(box):
 
 
 def test_our_own_report_goes_to_the_sender_itself(forwarder):
-    forwarder.submit("to.gone@fwd.example", sender="told@src.example", source=STRANGER)
-    assert Report(forwarder.sink.one("told@src.example")).rcpts[0]["Original-Recipient"] == "rfc822;to.gone@fwd.example"
+    forwarder.dns.mx("spf.example", (10, "mx.dest.example"))
+    forwarder.dns.zone(f'spf.example TXT "v=spf1 ip4:{STRANGER} -all"')
+    forwarder.submit("to.gone@fwd.example", sender="told@spf.example", source=STRANGER)
+    assert Report(forwarder.sink.one("told@spf.example")).rcpts[0]["Original-Recipient"] == "rfc822;to.gone@fwd.example"
 
 
 # ---- ARC

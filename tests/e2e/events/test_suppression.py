@@ -141,7 +141,8 @@ def test_whose_mail_an_entry_stops(b, fresh):
         id_ = b.submit(to, content, sender="told." + fresh)
         fate(b, to, n + 1)
         assert [e["event"] for e in events(b, to) if e["id"] == id_] == ["accepted", expected], content
-    assert len(b.sink.all(fresh)) == 2 and len(b.sink.all("left." + fresh)) == 1 and not b.sink.all("told." + fresh)
+    assert len(b.sink.all(fresh)) == 2 and len(b.sink.all("left." + fresh)) == 1
+    assert b"has complained" in b.sink.one("told." + fresh).content  # the bounce of the message that is not list mail
     assert "complained" in next(e for e in events(b, fresh) if e["event"] == "deleted")["reason"]
     assert b.api.metrics().sum("postrider_suppression_dropped_total", cause="complaint") >= 2
 

@@ -90,6 +90,7 @@ class Site(LocalBox):
         self.dns = Dns(host, 53)  # Postfix can ask no other port
         for domain in ("src.example", "dest.example"):
             self.dns.mx(domain, (10, "mx." + domain, host))
+            self.vouch(domain)
         self.dns.zone(f"client.src.example A {OUTSIDE}\n9.0.0.127.in-addr.arpa PTR client.src.example")
         a.mounts["/etc/resolv.conf"] = a.write("resolv.conf", f"nameserver {host}\n")
         self.enclose()
@@ -106,6 +107,10 @@ class Site(LocalBox):
         self.conf, self.spool = a.folder("conf"), a.folder("spool")
         self.mailboxes = [a.dir / "home", a.spool, a.folder("kept", mode=0o1777)]
         self.private = {}  # sockets of neighbours in Postfix's queue directory
+
+    def vouch(self, domain):
+        """Unlike Postfix, we bounce to an outside client's sender only if SPF passes."""
+        self.dns.zone(f'{domain} TXT "v=spf1 ip4:{OUTSIDE} -all"')
 
     def base(self):
         """Only what a test on loopback needs besides the converted file."""

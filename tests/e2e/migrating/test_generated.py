@@ -52,6 +52,7 @@ class DrawnSite(Site):
         self.dns.mx("hub.example", (10, "mx.hub.example", hosts["NEAR"]))
         for domain in (*DOMAINS, HOST):
             self.dns.mx(domain, (10, "mx." + domain, self.world.host))
+            self.vouch(domain)
         for name, text in drawn.forwards.items():
             a.write(f"home/{name}/.forward", text + "\n", name)
         a.mounts["/etc/postfix/main.cf"] = a.write("main.cf", f"alternate_config_directories = {self.conf}\n")
