@@ -228,6 +228,7 @@ class Release:
             command = spec["containers"][0]["command"]
             argv = [os.path.join(self.image, command[0])] + [self._localise(name, a) for a in command[1:]]
             env = [f"{k}={v}" for k, v in self._value_from(name, spec["containers"][0]).items()]
+            env += [f"{e['name']}={e['value']}" for e in spec["containers"][0]["env"] if e["name"] == "POSTRIDER_ROLLBACK_TO"]
             self.pods[name] = Process(name, ["env", *env, *argv, *root_option()], self.dir)
             self.pods[name].start()
             assert os.path.isdir(root)
