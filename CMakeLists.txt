@@ -111,7 +111,7 @@ pr_layer(scheduler_operations scheduler/api/operations base json client http wir
 pr_layer(scheduler_api scheduler/api base backup formats scheduler_backup json scheduler_merge scheduler_operations event_index scheduler_reputation scheduler_domains domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_gate scheduler_core scheduler_state scheduler_member
          pack scheduler_shard scheduler_events scheduler_erasure scheduler_stats_core scheduler_stats scheduler_bus auth handlebars dep_curl dep_jansson)
 pr_layer(scheduler_node scheduler/node base backup scheduler_backup scheduler_removal scheduler_reputation master queue http scheduler_domains customers sys bus join conf client net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
-         scheduler_erasure scheduler_journal scheduler_stats scheduler_bus scheduler_api scheduler_merge json dep_curl dep_jansson)
+         scheduler_core scheduler_erasure scheduler_journal scheduler_stats scheduler_bus scheduler_api scheduler_merge json dep_curl dep_jansson)
 
 pr_embed(pr_conf pr_conf ${CMAKE_SOURCE_DIR}/common/conf/providers.yaml)
 pr_embed(pr_ingress_shell ing_inject ${CMAKE_SOURCE_DIR}/ingress/shell/http/openapi.json)
