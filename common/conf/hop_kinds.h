@@ -39,7 +39,7 @@
           .prefix = "https://", .noun = "a URL", .parse = parse_url,                                                   \
           .options = PR_HOP_TIMEOUT | PR_HOP_TOKEN, .tls = PR_HOP_TLS_ALWAYS, .retry_after = true)                     \
     AGENT(post, "http://host/path", "http://.+", "the same without TLS",                                               \
-          .prefix = "http://", .noun = "a URL", .parse = parse_url, .check = check_clear_token,                        \
+          .prefix = "http://", .noun = "a URL", .parse = parse_url,                                                    \
           .options = PR_HOP_TIMEOUT | PR_HOP_TOKEN, .tls = PR_HOP_TLS_NEVER, .retry_after = true)                      \
     AGENT(discard, "discard", "discard(:.*)?", "the mail is accepted and dropped",                                     \
           .prefix = "discard:", .word = "discard", .parse = parse_words, .in_tables = true)                            \

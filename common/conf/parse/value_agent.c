@@ -6,7 +6,6 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/parse/value.h"
-#include "common/conf/url.h"
 #include "common/mail/reply.h"
 
 enum { TARGET_MAX = 200 }; /* the text names a destination */
@@ -103,13 +102,6 @@ static int parse_url(struct pr_slice url, struct pr_arena *arena, struct pr_conf
     int rc = keep_whole(url, arena, r, f);
     r->target = r->text;
     return rc;
-}
-
-static int check_clear_token(const struct pr_conf_route *r, struct conf_fault *f)
-{
-    if (r->token == NULL || pr_conf_url_is_secure(r->target))
-        return PR_OK;
-    return pr_conf_fail(f, "https://", "the token is sent in clear");
 }
 
 /* Postfix's tables have local:HOST, where the host means nothing. */

@@ -1,6 +1,7 @@
 /* transport_check.c - checks transports, routing tables, and next hops that are no mail servers. */
 #include "common/base/alloc.h"
 #include "common/base/suggest.h"
+#include "common/conf/url.h"
 #include "common/conf/validate/check.h"
 #include "common/conf/delivery/transport.h"
 #include "common/conf/load/role_files.h"
@@ -142,6 +143,8 @@ static void check_target(const struct conf_check *k, const struct pr_conf_route 
     bool looks = pr_conf_looks_at_files(k->report) && !other_user;
     if (pr_route_kind(r)->check != NULL && looks && pr_route_kind(r)->check(r, &f) != PR_OK)
         conf_warning(k->report, at, f.hint.len > 0 ? pr_buf_cstr(&f.hint) : NULL, "%s", pr_buf_cstr(&f.message));
+    if (r->token != NULL && pr_slice_istarts(pr_slice_str(r->target), PR_SLICE_LIT("http://")) && !pr_conf_url_is_secure(r->target))
+        conf_error(k->report, at, "https://", "the token is sent in clear");
     if (pr_route_kind(r)->agent && !pr_route_kind(r)->as_user && pr_conf_is_filter(pr_slice_str(r->domain)))
         conf_error(k->report, at, "like \"[127.0.0.1]:10024\"", "a content filter speaks SMTP or LMTP");
     pr_conf_fault_fini(&f);
