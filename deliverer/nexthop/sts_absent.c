@@ -30,10 +30,16 @@ void dlv_sts_absent_put(struct dlv_sts_absent *t, struct pr_slice domain, uint32
     t->slots[hash % SLOTS] = hash >> 32 << 32 | (now_s() + for_s);
 }
 
-bool dlv_sts_absent_has(const struct dlv_sts_absent *t, struct pr_slice domain)
+void dlv_sts_absent_forget(struct dlv_sts_absent *t, struct pr_slice domain)
+{
+    if (t != NULL)
+        t->slots[pr_hash(domain, t->seed) % SLOTS] = 0;
+}
+
+bool dlv_sts_absent_has(const struct dlv_sts_absent *t, struct pr_slice domain, uint32_t grace_s)
 {
     if (t == NULL)
         return false;
     uint64_t hash = pr_hash(domain, t->seed), slot = t->slots[hash % SLOTS];
-    return slot >> 32 == hash >> 32 && now_s() < (uint32_t)slot;
+    return slot >> 32 == hash >> 32 && now_s() < (uint32_t)slot + grace_s;
 }

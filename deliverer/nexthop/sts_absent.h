@@ -11,8 +11,9 @@
 
 struct dlv_sts_absent;
 struct dlv_sts_absent *dlv_sts_absent_new(void);
-/* for_s 0: the domain may have a policy. */
 void dlv_sts_absent_put(struct dlv_sts_absent *t, struct pr_slice domain, uint32_t for_s);
-bool dlv_sts_absent_has(const struct dlv_sts_absent *t, struct pr_slice domain);
+void dlv_sts_absent_forget(struct dlv_sts_absent *t, struct pr_slice domain);
+/* grace_s: an entry counts for so long after its end. */
+bool dlv_sts_absent_has(const struct dlv_sts_absent *t, struct pr_slice domain, uint32_t grace_s);
 
 #endif

@@ -16,6 +16,7 @@ enum {
     RETRY_MS = 300000,      /* RFC 8461 3.3 */
     RETRY_OURS_MS = 5000,
     HANGS_FOR_MS = 3600000,
+    ABSENT_LATELY_S = 3600,
     REFRESH_MAX_MS = 86400000,
     LOOKS_PER_TICK = 32,
 };
@@ -91,7 +92,10 @@ static void end_check(struct domain *d)
 {
     bool absent = !holds(d) && d->id[0] == '\0';
     uint32_t for_s = d->blind ? PR_MIN(d->record_ttl_s, (uint32_t)ASK_CLUSTER_MS / 1000) : d->record_ttl_s;
-    dlv_sts_absent_put(d->s->o.absent, pr_slice_str(d->name), absent && !d->dns_failed ? for_s : 0);
+    if (absent)
+        dlv_sts_absent_put(d->s->o.absent, pr_slice_str(d->name), d->dns_failed ? 0 : for_s);
+    else
+        dlv_sts_absent_forget(d->s->o.absent, pr_slice_str(d->name));
     answer_all(d);
     d->checking = d->refreshing = d->stalled = false;
     if (absent)
@@ -271,15 +275,18 @@ enum dlv_sts_outlook dlv_sts_outlook(struct dlv_sts *s, struct pr_slice domain)
 {
     const struct domain *d = pr_lru_peek(&s->domains, domain);
     if (d == NULL)
-        return dlv_sts_absent_has(s->o.absent, domain) ? DLV_STS_NONE : DLV_STS_OPEN;
+        return dlv_sts_absent_has(s->o.absent, domain, 0) ? DLV_STS_NONE : DLV_STS_OPEN;
     if (holds(d) || !d->checking || answers_at_once(d))
         return DLV_STS_SOME;
-    return d->stalled ? DLV_STS_STALLED : DLV_STS_OPEN;
+    if (!d->stalled)
+        return DLV_STS_OPEN;
+    /* The look-up will probably fail, and then mail goes without a policy too (RFC 8461 3.3). */
+    return d->id[0] == '\0' && dlv_sts_absent_has(s->o.absent, domain, ABSENT_LATELY_S) ? DLV_STS_NONE : DLV_STS_STALLED;
 }
 
 void dlv_sts_look_ahead(struct dlv_sts *s, struct pr_slice domain)
 {
-    if (pr_lru_peek(&s->domains, domain) == NULL && !dlv_sts_absent_has(s->o.absent, domain))
+    if (pr_lru_peek(&s->domains, domain) == NULL && !dlv_sts_absent_has(s->o.absent, domain, 0))
         begin_check(domain_get(s, domain));
 }
 
@@ -293,7 +300,7 @@ bool dlv_sts_stall(struct dlv_sts *s, struct pr_slice domain)
 
 void dlv_sts_ask(struct dlv_sts *s, struct pr_slice domain, struct dlv_sts_ask *ask)
 {
-    if (dlv_sts_outlook(s, domain) == DLV_STS_NONE) {
+    if (pr_lru_peek(&s->domains, domain) == NULL && dlv_sts_absent_has(s->o.absent, domain, 0)) {
         ask->state = DLV_STS_ABSENT;
         ask->done(ask->data);
     } else {

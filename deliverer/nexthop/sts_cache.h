@@ -49,7 +49,7 @@ void dlv_sts_configure(struct dlv_sts *s, struct pr_config *config);
 void dlv_sts_free(struct dlv_sts *s);
 /* domain: normalised. */
 void dlv_sts_ask(struct dlv_sts *s, struct pr_slice domain, struct dlv_sts_ask *ask);
-/* What is known without waiting. */
+/* What is known without waiting. While a look-up is stalled, a domain that had no policy lately has NONE. */
 enum dlv_sts_outlook { DLV_STS_NONE, DLV_STS_SOME /* perhaps a broken one */, DLV_STS_OPEN, DLV_STS_STALLED };
 enum dlv_sts_outlook dlv_sts_outlook(struct dlv_sts *s, struct pr_slice domain);
 /* dlv_sts_ask after the outlook OPEN or STALLED. It never calls back inside the call. */

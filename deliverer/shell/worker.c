@@ -121,6 +121,7 @@ static void set_timer(struct dlv_worker *w, pr_mono now)
 {
     uint64_t due = PR_MIN(pr_timerq_next(&w->timers), dlv_lane_deadline(w->lane).ms);
     due = PR_MIN(due, PR_MIN(pr_links_deadline(&w->links->nodes).ms, own(w)->next_second.ms));
+    due = PR_MIN(due, dlv_policy_waits_deadline(w).ms);
     if (w->resolver_watch.silent_at.ms > now.ms)
         due = PR_MIN(due, w->resolver_watch.silent_at.ms);
     if (uv_is_active((uv_handle_t *)&own(w)->timer) && own(w)->timer_due.ms <= due && own(w)->timer_due.ms > now.ms)

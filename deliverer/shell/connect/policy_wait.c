@@ -8,7 +8,7 @@
 #include "deliverer/shell/connect/ways.h"
 #include "deliverer/shell/link/jobs.h"
 
-enum { WAIT_MS = 2000, AGAIN_MS = 3000 };
+enum { WAIT_MS = 700, AGAIN_MS = 3000 };
 
 struct waiter {
     struct pr_list link; /* in the order of `until` */
@@ -79,11 +79,19 @@ void dlv_policy_waits_expire(struct dlv_worker *w, pr_mono now)
         struct job *job = end_wait(x);
         if (job == NULL)
             continue;
-        if (dlv_sts_stall(w->sts, job->group.domain) || job->core.urgent || job->core.phase != DLV_PHASE_READY)
-            dlv_ways_decide(w, job, false);
+        bool is_first = dlv_sts_stall(w->sts, job->group.domain);
+        bool no_policy = dlv_sts_outlook(w->sts, job->group.domain) == DLV_STS_NONE;
+        if (no_policy || is_first || job->core.urgent || job->core.phase != DLV_PHASE_READY)
+            dlv_ways_decide(w, job, no_policy);
         else
             put_off(w, job);
     }
+}
+
+pr_mono dlv_policy_waits_deadline(const struct dlv_worker *w)
+{
+    return pr_list_empty(&w->policy_waits) ? PR_MONO_NEVER
+                                           : pr_list_entry(w->policy_waits.next, struct waiter, link)->until;
 }
 
 void dlv_policy_waits_free(struct dlv_worker *w)

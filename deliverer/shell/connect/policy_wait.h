@@ -16,6 +16,7 @@ void dlv_policy_look_ahead(struct dlv_worker *w, struct pr_slice domain);
 void dlv_policy_wait(struct dlv_worker *w, const struct job *job, bool stalled);
 /* Call this in each turn. */
 void dlv_policy_waits_expire(struct dlv_worker *w, pr_mono now);
+pr_mono dlv_policy_waits_deadline(const struct dlv_worker *w);
 void dlv_policy_waits_free(struct dlv_worker *w);
 
 #endif
