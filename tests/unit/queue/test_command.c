@@ -264,6 +264,26 @@ static void test_round_trip(void **state)
     pr_buf_fini(&b.buf);
 }
 
+static void test_an_interim_result_needs_no_other_flag(void **state)
+{
+    (void)state;
+    struct cmd_rcpt_result rcpt = {.outcome = MAIL_OUTCOME_TEMP, .code = 451};
+    for (unsigned i = 0; i < 4; i++) {
+        const struct cmd in = {.type = CMD_RESULT, .result = {.rcpts = &rcpt, .n_rcpts = 1, .interim = i % 2, .for_events = i / 2}};
+        struct cmd_batch b = {0};
+        struct pr_arena arena = {0};
+        struct cmd_reader r;
+        struct cmd out;
+        bool more;
+        assert_int_equal(pr_cmd_batch_add(&b, &in), 0);
+        assert_int_equal(pr_cmd_reader_init(&r, pr_cmd_batch_finish(&b, (pr_wall){1})), 0);
+        assert_int_equal(pr_cmd_reader_next(&r, &arena, &out, &more), 0);
+        assert_true(out.result.interim == in.result.interim && out.result.for_events == in.result.for_events);
+        pr_arena_fini(&arena);
+        pr_buf_fini(&b.buf);
+    }
+}
+
 static void test_each_cut_is_refused(void **state)
 {
     (void)state;
@@ -408,6 +428,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_replay_has_a_valid_entry_without_another_replay),
         cmocka_unit_test(test_round_trip),
+        cmocka_unit_test(test_an_interim_result_needs_no_other_flag),
         cmocka_unit_test(test_each_cut_is_refused),
         cmocka_unit_test(test_foreign_entries),
         cmocka_unit_test(test_limits),
