@@ -514,11 +514,13 @@ def test_config_check(tmp_path):
         assert words in text, text
     code, text = check(f"{{name: a, type: file, file: {{directory: {tmp_path}/no/parent}}, kafka: {{topic: t}}}}",
                        f"{{name: b, type: file, file: {{directory: {tmp_path}/postrider.yaml}}}}",
-                       f"{{name: c, type: webhook, webhook: {{url: 'http://127.0.0.1.example/', secret: {SECRET}, token: hunter22}}}}",
+                       f"{{name: c, type: webhook, webhook: {{url: 'http://127.0.0.1.example/', secret: {SECRET}}}}}",
                        "{name: d, type: kafka, kafka: {brokers: [a.example], topic: t, password: hunter22}}")
     assert code == 0 and "hunter22" not in text, text
-    for words in ("/no: No such file", "a is of type file", "is not a folder", "the token cross the network in clear", "no effect without SASL"):
+    for words in ("/no: No such file", "a is of type file", "is not a folder", "recipients cross the network in clear", "no effect without SASL"):
         assert words in text, text
+    code, text = check(f"{{name: c, type: webhook, webhook: {{url: 'http://127.0.0.1.example/', secret: {SECRET}, token: hunter22}}}}")
+    assert code == 1 and "the token would cross the network in clear" in text and "hunter22" not in text, text
     code, text = check("{name: a, type: kafka, kafka: {brokers: [a.example], topic: t, properties: [linger=5]}}")
     assert code == 1 and 'No such configuration property: "linger"' in text, text
     code, text = check(f"{{name: a, type: webhook, webhook: {{url: 'http://[::1]:8080/', secret: {SECRET}}}}}", f"{{name: b, type: file, file: {{directory: {tmp_path}/new/}}}}")
