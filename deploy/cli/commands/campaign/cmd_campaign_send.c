@@ -11,10 +11,12 @@
 #include "common/base/text.h"
 #include "common/mail/mime/addrlist.h"
 #include "common/mail/timing.h"
+#include "common/wire/key_life.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/file.h"
 #include "deploy/cli/client/output.h"
+#include "deploy/cli/client/request.h"
 #include "deploy/cli/client/wait.h"
 #include "deploy/cli/commands/campaign/posting.h"
 #include "deploy/cli/commands/campaign/readers.h"
@@ -253,6 +255,34 @@ static void print_summary(const struct cli *c, const json_t *summary, struct pr_
         cli_wait_print(json_object_get(summary, "forecast"), out);
 }
 
+/* Copies can wait for longer than the queue remembers their readers. */
+static int refuse_forgotten(struct campaign *m)
+{
+    json_t *page = NULL;
+    bool found;
+    do {
+        struct pr_buf path = {0};
+        pr_buf_printf(&path, "/api/v2/messages?limit=1&older_than_s=%d", WIRE_KEY_READER_MS / 1000);
+        cli_http_parameter("campaign", m->c->args[0], &path);
+        cli_http_parameter("tenant", m->c->values[CLI_TENANT], &path);
+        cli_http_parameter("cursor", json_string_value(json_object_get(page, "next")), &path);
+        json_decref(page);
+        page = NULL;
+        struct api quiet = m->api;
+        quiet.quiet = true;
+        (void)cli_api_one(&quiet, "GET", pr_buf_cstr(&path), NULL, &page);
+        pr_buf_fini(&path);
+        found = json_array_size(json_object_get(page, "messages")) > 0;
+    } while (!found && json_is_string(json_object_get(page, "next")));
+    json_decref(page);
+    if (!found)
+        return CLI_OK;
+    return cli_fail(
+        CLI_REFUSED,
+        "nothing was sent: this campaign still has mail from over eight days ago in the queue, and its readers "
+        "would get a second copy. Send to new readers under a new name");
+}
+
 static int check_list(struct campaign *m, json_t *summary)
 {
     m->checked = tmpfile();
@@ -288,7 +318,9 @@ static int send_checked(struct campaign *m)
 static int send_campaign(struct campaign *m)
 {
     json_t *summary = json_object();
-    int code = check_list(m, summary);
+    int code = m->posting.url == NULL ? refuse_forgotten(m) : CLI_OK;
+    if (code == CLI_OK)
+        code = check_list(m, summary);
     bool checked = code == CLI_OK;
     if (checked && pr_tree_flag(json_object_get(summary, "forecast"), "too_large"))
         code =
