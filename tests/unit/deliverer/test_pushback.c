@@ -169,6 +169,42 @@ static void test_a_busy_mailbox_counts_once_and_its_retries_never(void **state)
     world_end(&w);
 }
 
+static void begin_paced(struct world *w)
+{
+    begin_working(w, 1);
+    (void)told(w);
+    grant_limited(w, 1, 10, 1000);
+    pass(w, 500);
+}
+
+static void test_a_second_turn_under_a_rate_counts_too(void **state)
+{
+    struct world w;
+    const struct dlv_reply deferred = {DLV_SIGN_DEFERRED, REFUSAL_VOLUME, TEXT, .mail = mail(1, USUAL, 0)};
+    (void)state;
+    begin_paced(&w);
+    struct dlv_job *job = started(&w);
+    assert_true(answer(&w, job, deferred));
+    pass(&w, 500);
+    assert_false(answer(&w, job, deferred));
+    assert_int_equal(told(&w).throttled, 2);
+    world_end(&w);
+}
+
+static void test_a_retry_under_a_rate_gets_two_more_turns(void **state)
+{
+    struct world w;
+    const struct dlv_reply deferred = {DLV_SIGN_DEFERRED, REFUSAL_UNKNOWN, TEXT, mail(1, USUAL, 0), .retried = true};
+    (void)state;
+    begin_paced(&w);
+    struct dlv_job *job = started(&w);
+    for (int turns = 0; turns < 3; turns++) {
+        assert_int_equal(answer(&w, job, deferred), turns < 2);
+        pass(&w, 500);
+    }
+    world_end(&w);
+}
+
 static void test_early_retries_need_a_working_host_and_end(void **state)
 {
     struct world w;
@@ -500,6 +536,8 @@ int main(void)
         TEST(test_greylisting_refuses_no_connection),
         TEST(test_a_connection_that_is_deferred_at_mail_is_not_accepted_yet),
         TEST(test_a_busy_mailbox_counts_once_and_its_retries_never),
+        TEST(test_a_second_turn_under_a_rate_counts_too),
+        TEST(test_a_retry_under_a_rate_gets_two_more_turns),
         TEST(test_early_retries_need_a_working_host_and_end),
         TEST(test_a_second_turn_tells_a_limit_from_greylisting),
         TEST(test_a_host_that_greylists_all_costs_few_delays),
