@@ -210,8 +210,8 @@ static void report_deferral(struct dest_pushback *p, bool volume, pr_mono now)
 {
     p->news.throttled += volume;
     p->news.deferred += !volume;
-    if (p->deferring > 0 && volume) /* until the gate has answered */
-        p->paused_until.ms = PR_MAX(p->paused_until.ms, now.ms + GATE_FEEDBACK_MS);
+    uint64_t ms = volume ? (uint64_t)PR_MIN(p->deferring, (uint32_t)SLOWED_MAX) * GATE_FEEDBACK_MS : 0;
+    p->paused_until.ms = PR_MAX(p->paused_until.ms, now.ms + ms); /* until the gate has answered */
 }
 
 /* True: the message was only too early, and takes a later turn. */
@@ -229,11 +229,6 @@ static bool note_deferral(struct dlv_job *job, const struct dlv_reply *r, pr_mon
         dlv_dest_error(job->dest, r->text);
     if (adds)
         report_deferral(p, volume, now);
-    /* Retries come back together, which a known rate may not allow, and their next try is far away. */
-    if (!comparable && r->retried && paced && r->cause == REFUSAL_UNKNOWN && !r->uncounted && job->spared < 2) {
-        slow_a_little(p, now);
-        return true;
-    }
     if (!counts || !dlv_groups_deferred(&p->rates, &r->mail, volume, now))
         return repeated && job->urgent && paced;
     job->refusals.counted = true;
@@ -246,6 +241,15 @@ static bool note_deferral(struct dlv_job *job, const struct dlv_reply *r, pr_mon
     if (p->may_limit && (paced || at_new_host) && has_worked(p, now))
         return true; /* the next turn tells a limit from greylisting */
     return (volume || job->urgent) && p->worked_at.ms != 0 && (paced || (in_a_row && volume));
+}
+
+/* Retries come back together, which a known rate may not allow, and their next try is far away. */
+static bool retry_goes_again(const struct dlv_job *job, const struct dlv_reply *r, pr_mono now)
+{
+    if (!r->retried || r->uncounted || r->cause != REFUSAL_UNKNOWN || job->dest->rate.count == 0 || job->spared >= 2)
+        return false;
+    slow_a_little(&job->dest->pushback, now);
+    return true;
 }
 
 uint64_t dlv_lane_wait_ms(struct dlv_job *job, const struct dlv_trait_names *m, pr_mono now, const char **ret_group)
@@ -332,7 +336,8 @@ static bool note_refusal(struct dlv_job *job, const struct dlv_reply *r, pr_mono
         doubt(job->conn);
     }
     use->deferred++;
-    return !cut && note_deferral(job, r, now);
+    bool too_early = !cut && note_deferral(job, r, now);
+    return (!cut && retry_goes_again(job, r, now)) || too_early;
 }
 
 bool dlv_lane_replied(struct dlv_lane *l, struct dlv_job *job, const struct dlv_reply *r, pr_mono now)

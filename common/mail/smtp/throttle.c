@@ -43,8 +43,8 @@ enum {
     ROUND_MAX_MS = MINUTE_MS + 10 * 1000,
     HICCUP_MS = 18 * 1000, /* a failure of 15 s and the wait for a probe */
     FIRST_PROBE_MS = 3500, /* it has its reply by then */
-    HELD_MESSAGES = 160,   /* they make up for the deferrals of a rise that fails */
-    HELD_MAX_MS = 2 * MINUTE_MS,
+    HELD_MS = 110 * 1000,  /* until the first rise: one that fails costs deferrals, and stops all mail for a while */
+    HELD_MESSAGES = 120,   /* at least */
 };
 
 /* Of a low limit. */
@@ -146,23 +146,18 @@ static uint32_t least_pause_ms(const struct mail_throttle *t)
     return refused == 0 ? 0 : PR_MIN((uint32_t)EVIDENCE * HOUR_MS / refused, 8000U);
 }
 
-static int64_t round_ms(const struct mail_throttle *t, int64_t now)
-{
-    return (int64_t)t->round.ms + now - t->sampled_at;
-}
-
-/* It doubles after every second probe. If the mail may have used up a quota by the minute, there are fewer probes
- * until that minute is over, and one just then. */
+/* It doubles after every second probe. If the mail may have used up a quota by the minute, it doubles after each probe
+ * up to 8 s, and one probe goes out as that minute ends. */
 static uint32_t pause_ms(const struct mail_throttle *t, int64_t now)
 {
     uint32_t ms = 2 * 1000, least_ms = least_pause_ms(t);
-    int64_t overdue_ms = round_ms(t, now) - RENEWED_MS;
-    bool awaits = t->round.taken >= 2 * SAMPLE && (t->for_volume || t->renewed) && overdue_ms < 2 * (int64_t)ms;
-    if (awaits && overdue_ms >= 0)
-        return ms;
+    int64_t left_ms = RENEWED_MS - ((int64_t)t->round.ms + t->deferred_at - t->sampled_at);
+    bool awaits = t->round.taken >= 2 * SAMPLE && (t->for_volume || t->renewed) && left_ms > -THROTTLE_REPORT_MS;
     while (ms < (awaits ? 8 * 1000 : THROTTLE_PAUSE_MAX_MS) &&
            ((awaits ? 2 : 4) * (int64_t)ms <= now - t->since || ms < least_ms))
         ms *= 2;
+    if (awaits && left_ms < ms)
+        return (uint32_t)PR_MAX(left_ms + 100, INT64_C(1000)); /* the last probe left before its reply came */
     return t->urgent ? PR_MIN(ms, urgent_pause_max_ms(now - t->since)) : ms;
 }
 
@@ -416,7 +411,7 @@ static void count_futile_cuts(struct mail_throttle *t, uint32_t rate, uint32_t b
     if (before == 0 || paused_ms > THROTTLE_PAUSE_MAX_MS / 2 + 2 * least_pause_ms(t))
         t->futile_cuts = 0;
     else if ((longest(t).taken >= 2 * SAMPLE && !sinks) || doubling_has_failed(t, rate))
-        t->futile_cuts -= t->futile_cuts > 0;
+        t->futile_cuts = (uint8_t)PR_MAX(t->futile_cuts - 1, 0);
     else if (sinks)
         t->futile_cuts++;
 }
@@ -464,7 +459,7 @@ static void slow_down(struct mail_throttle *t, uint32_t rate, int64_t now)
     t->trial_ms = PR_MAX(next_trial_ms(t, rate, before != 0, paused_ms), confirms ? t->step_ms : 0);
     if (doubted || by_minute != 0)
         t->trial_ms = PR_MIN(t->trial_ms, doubted ? STEP_MIN_MS : STEP_MAX_MS / 2U);
-    uint32_t held_ms = by_minute != 0 ? PR_MIN((uint32_t)HELD_MESSAGES * HOUR_MS / rate, (uint32_t)HELD_MAX_MS) : 0;
+    uint32_t held_ms = by_minute != 0 ? PR_MAX((uint32_t)HELD_MESSAGES * HOUR_MS / rate, (uint32_t)HELD_MS) : 0;
     t->rises_at = now + PR_MAX(STEP_MIN_MS + t->step_ms + t->confirmed_ms / 2, held_ms);
     t->level = t->futile_cuts < FUTILE_CUTS ? PR_MAX(rate, (uint32_t)(HOUR_MS / THROTTLE_PAUSE_MAX_MS)) : 0;
     if (before != 0 && (confirms || enough))

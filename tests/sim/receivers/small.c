@@ -101,10 +101,11 @@ bool small_run(uint64_t from, uint64_t seeds, uint64_t every, uint64_t seconds, 
         mean.shown += all[i].shown / (double)seeds;
     }
     qsort(all, seeds, sizeof *all, by_share);
-    double median = all[seeds / 2].share, worst = all[0].share;
+    double median = all[seeds / 2].share, low = all[seeds / 10].share, worst = all[0].share;
     pr_free(all);
     printf("share of the capacity: median %.0f %%, worst %.0f %%; refusals in 1,000 messages: mean %.2f; "
            "%.1f %% late codes; rate shown right %.0f %% of the time\n",
            100 * median, 100 * worst, 1000 * mean.refusals, 100 * mean.late, 100 * mean.shown);
-    return median >= 0.95 && worst >= 0.5 && mean.refusals <= 0.06 && mean.late <= 0.03 && mean.shown >= 0.8;
+    return median >= 0.95 && low >= 0.88 && worst >= 0.3 && mean.refusals <= 0.06 && mean.late <= 0.03 &&
+           mean.shown >= 0.8;
 }
