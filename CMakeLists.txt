@@ -100,7 +100,7 @@ pr_layer(scheduler_stats scheduler/stats base event_index sys mail conf net wire
 pr_layer(scheduler_reputation_core scheduler/reputation/core base mail conf replies)
 pr_layer(scheduler_reputation scheduler/reputation base sys mail conf net queue replies scheduler_state scheduler_shard scheduler_stats_core scheduler_stats
          scheduler_events scheduler_reputation_core)
-pr_layer(scheduler_removal scheduler/removal base customers sys mail mime conf net wire queue scheduler_core scheduler_state scheduler_member scheduler_shard
+pr_layer(scheduler_removal scheduler/removal base customers sys mail mime dsn conf net wire queue scheduler_core scheduler_state scheduler_member scheduler_shard
          scheduler_events scheduler_erasure scheduler_stats)
 pr_layer(scheduler_backup scheduler/backup base backup customers master sys conf net wire store queue scheduler_state scheduler_member
          scheduler_shard scheduler_events scheduler_journal)
