@@ -72,7 +72,8 @@ def test_backups_are_those_of_the_leader(c):
 def stream(admin, position=""):
     """Gives the server-sent events, each as a dict of its fields."""
     with contextlib.closing(admin.connection()) as connection:
-        connection.request("GET", "/api/v2/events/stream", headers={"Last-Event-ID": position})
+        headers = {"Last-Event-ID": position, "Authorization": f"Bearer {admin.token}"}
+        connection.request("GET", "/api/v2/events/stream", headers=headers)
         lines = (line.decode().rstrip("\n") for line in connection.getresponse())
         yield (
             dict(line.split(": ", 1) for line in event) for filled, event in itertools.groupby(lines, bool) if filled
