@@ -331,7 +331,7 @@ def test_an_upgrade_and_a_rollback_go_on_with_the_journal(box, fencing):
         assert not is_paused(box) and not problems(box, "node_fenced")
 
     old = {"backup": {"fencing": fencing}}
-    with earlier_release(box, old):
+    with earlier_release(box, old, way_back=True):
         s = Site(box)
         goes_on()
     goes_on()

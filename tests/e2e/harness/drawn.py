@@ -223,7 +223,7 @@ class Drawn:
             self.main["strict_smtputf8"] = "yes"
 
     def tls(self):
-        self.main["smtp_tls_security_level"] = self.one("may", "may", "encrypt", "none")
+        self.main["smtp_tls_security_level"] = self.one("may", "may", "encrypt", "may")
         if self.chance(0.5):
             keys = self.some(["dest.example", "hub.example", "[@NEAR@]", "[@PLAIN@]:smtp", "branch.example"], 2)
             levels = {key: self.one("none", "may", "encrypt") for key in keys}

@@ -8,7 +8,7 @@ from .previous import OLD, old_version
 
 
 @contextlib.contextmanager
-def earlier_release(box, settings):
+def earlier_release(box, settings, way_back=False):
     """The block starts the box, whose file then has these settings too. Afterwards it is stopped and upgraded."""
     base = box.base
     box.base = lambda: merge(merge(base(), {"written_for": old_version(), "separate_users": False}), settings)
@@ -16,7 +16,8 @@ def earlier_release(box, settings):
         box.processes[role].argv[0] = os.path.join(OLD, f"postrider-{role}")
     yield
     box.stop()
-    box.base = base
+    box.base = (lambda: {**base(), "rollback_to": old_version()}) if way_back else base
     for role in ROLES:
         box.processes[role].argv[0] = program(f"postrider-{role}")
     box.start()
+    box.base = base

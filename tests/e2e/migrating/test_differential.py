@@ -7,6 +7,7 @@ import shutil
 
 import pytest
 
+from harness import tls
 from harness.accounts import needs_accounts
 from harness.box import ROOT
 from harness.databases import MariaDb, Slapd
@@ -109,7 +110,9 @@ def test_unix_users_with_procmail(own):
 
 def test_a_relay_with_a_smarthost(own):
     site, logins = own(Site("relay")), own(Dovecot({"office": "secret", "billing": "secret"}))
-    site.values["SMARTHOST"] = own(Postfix((site.world.host, 25), site.values["CERT"], site.values["KEY"], logins.path,
+    site.values["CA"], key = tls.make(site.dir, "smarthost.example")  # only a verified host gets the password
+    site.dns.zone("smarthost.example A 127.0.0.1")
+    site.values["SMARTHOST"] = own(Postfix((site.world.host, 25), site.values["CA"], key, logins.path,
                                            extra="smtpd_sasl_authenticated_header = yes\n")).port
     site.dns.zone("67.0.0.127.list.example A 127.0.0.2\n68.0.0.127.list.example A 127.0.0.3\n"
                   "listed.example.names.example A 127.0.0.2")

@@ -40,6 +40,7 @@ class DrawnSite(Site):
     def __init__(self, drawn):
         super().__init__("drawn", [*USERS, "vmail"])
         self.drawn, a = drawn, self.accounts
+        drawn.main.setdefault("smtp_tls_security_level", "may")  # with less, we would still use TLS
         net = f"127.54.{random.randrange(256)}.{random.randrange(1, 80) * 3}".rsplit(".", 1)
         hosts = {name: f"{net[0]}.{int(net[1]) + i}" for i, name in enumerate(("NEAR", "PLAIN", "DOWN"))}
         self.values.update(hosts, VMAIL=a.uid["vmail"])
