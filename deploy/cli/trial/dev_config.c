@@ -60,6 +60,8 @@ bool cli_dev_config_write(const struct dev_config *d, const char *path)
                   "    via: \"[127.0.0.1]:%u\"\n",
                   (unsigned)d->smtp_port, d->nodes > 1 ? PR_MIN(d->nodes, 3U) : 2U, (unsigned)d->sink_port);
     struct pr_buf safe = {0};
+    if (d->sample_data)
+        cli_sample_routes(d->sink_port, &safe);
     cli_safe_start_settings(d->start, &safe);
     if (d->sample_data)
         cli_sample_settings(&safe);

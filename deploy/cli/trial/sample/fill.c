@@ -53,6 +53,12 @@ void cli_sample_settings(struct pr_buf *out)
         start.tm_year + 1900, start.tm_mon + 1, start.tm_mday);
 }
 
+void cli_sample_routes(unsigned sink_port, struct pr_buf *out)
+{
+    for (size_t i = 0; i < STORY_PROVIDERS; i++)
+        pr_buf_printf(out, "  - {domain: %s, via: \"[127.0.0.1]:%u\"}\n", cli_story_providers[i].domain, sink_port);
+}
+
 /* Rounds at random, so that rare events still happen. */
 static uint64_t about(struct filler *f, uint64_t n, uint64_t parts, uint64_t whole)
 {

@@ -7,6 +7,8 @@
 
 /* Appends the YAML that the story needs. `out` must end within the section `statistics`. */
 void cli_sample_settings(struct pr_buf *out);
+/* Appends entries for `routes`. Without them the sink would count as a relay, whose refusals are no provider's. */
+void cli_sample_routes(unsigned sink_port, struct pr_buf *out);
 
 /* idle is called between requests; false: give up. CLI_OK, or an exit code after printing why. */
 int cli_sample_fill(const struct pr_config *config, bool (*idle)(void *data, uint64_t ms), void *data);
