@@ -7,6 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from harness.admin import TOKENS
 from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.wait import holds, wait_until
@@ -33,6 +34,7 @@ def cluster():
 def cli(cluster):
     path = os.path.join(cluster.dir, "seed.yaml")
     config = {"hostname": "desk.example.com", "cluster": {"nodes": [cluster.nodes[SEED].node]}}
+    config["admin"] = {"tokens": TOKENS}
     with open(path, "w", encoding="utf-8") as f:
         json.dump(config, f)
     return Cli(SimpleNamespace(dir=cluster.dir, config_path=path))

@@ -180,7 +180,8 @@ def test_nothing_remains_on_three_nodes(c):
     report = c.sink.one("owner@src.example").content
     assert b"dead@dest.example" in report and WORD.encode() not in report
     assert_suppressed(c)
-    assert len(c.sink.all()) == len(others) + 2
+    c.sink.wait("sender@src.example")  # the bounce for that
+    assert len(c.sink.all()) == len(others) + 3
     cli.ok("audit", "balance")
 
 

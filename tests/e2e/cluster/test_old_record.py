@@ -14,7 +14,7 @@ from harness.previous import OLD
 from harness.wait import stays, wait_until
 
 pytestmark = pytest.mark.deadline(300)
-LEVEL_OF_0_5 = 17
+LEVEL_OF_0_5, LEVEL_OF_0_6 = 17, 18
 
 
 @contextlib.contextmanager
@@ -80,5 +80,5 @@ def test_a_cluster_that_is_held_back_must_be_finalized_first():
             assert c.nodes[name].stop() == 0
             c.start([name])
         c.wait_spread()
-        wait_for_our_level(c)
+        wait_until(lambda: levels(c) == {LEVEL_OF_0_6}, 60, lambda: levels(c))
         delivers(c, "second@dest.example")

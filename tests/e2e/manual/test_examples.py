@@ -111,7 +111,7 @@ class TestOnOneServer:
 
     def test_openapi(self, server):
         """In the order of examples.json, because its requests build on each other."""
-        server.cli.ok("dest", "suspend", "example.net")
+        server.cli.ok("dest", "suspend", "example.net", "--for", "1h")
         names = {"id": server.submit(ANN, mail(sender=SHOP, extra="X-Campaign: spring\r\n"), SHOP), "tenant": "blog"}
         found = {}
         for api, version in ((server.api, 2), (Admin("127.0.0.1:8025", token=server.env["TOKEN"]), 1)):

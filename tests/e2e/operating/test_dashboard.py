@@ -141,7 +141,7 @@ def test_what_a_host_has_asked_for(overview, shared):
     overview.key("Enter", "\r")
     overview.wait("document.querySelector('#drawer[open]').innerText.includes('microsoft-blocked')")
     shot(overview, "silence")
-    overview.wait("document.querySelector('#strip').innerText.includes('source blocked')")
+    overview.wait("document.querySelector('#problems').innerText.includes('is blocked')")
     open_.append(True)
     overview.js("[...document.querySelectorAll('#drawer button')].find(b => b.innerText === 'Clear').focus()")
     overview.key("Enter", "\r")
