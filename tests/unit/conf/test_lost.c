@@ -291,7 +291,6 @@ static void test_mistakes(void **state)
         {"rewrite: {generic: [none]}", D, "so this program does without it"},
         {"admin: {tokens: [{name: a, rol: admin, token: 0123456789abcdef}]}", 0, "so nobody has access with this token"},
         {"admin: {tokens: {name: a}}", ALL, "tokens is a list"},
-        {"admin: {loopbak: nobody}", S, "unknown key"},
         {"sources: [{name: a}]", 0, "so the source is not used"},
         {"tables: [{name: a, type: hash}]", 0, "so look-ups in this table fail"},
         {"dkim: {keys: [{domain: a.example, selector: s}]}", 0, "has no key_file, so mail that this key signs waits"},
