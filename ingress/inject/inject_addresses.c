@@ -55,7 +55,9 @@ bool ing_inject_read_list(struct inject_request *r, const char *where, struct pr
     text = pr_text_trim(text);
     bool ok = pr_mail_text_valid(text) || ing_inject_fail(r, 422, "%s must be one line without control characters", where);
     bool is_author = strcmp(where, "from") == 0 || pr_slice_iends(pr_slice_str(where), PR_SLICE_LIT("sender"));
-    while (ok && (rc = (is_author ? pr_mail_addrlist_next : pr_mail_addrlist_recipient)(&text, &address, &name)) == 0) {
+    if (ok && !is_author && pr_mail_addrlist_is_ambiguous(text))
+        ok = ing_inject_fail(r, 422, "%s: " MAIL_ADDRLIST_AMBIGUOUS, where);
+    while (ok && (rc = pr_mail_addrlist_next(&text, &address, &name)) == 0) {
         pr_buf_clear(&decoded);
         pr_mail_words_decode(pr_buf_slice(&name), &decoded);
         ok = push_name(r, where, pr_buf_slice(&decoded), pr_buf_slice(&address), to);

@@ -114,8 +114,8 @@ static bool read_field_rcpts(struct inject_request *r, const char *name, struct 
 {
     struct pr_buf address = {NULL, 0, 0}, shown = {NULL, 0, 0};
     int rc = 0;
-    bool ok = true;
-    while (ok && (rc = pr_mail_addrlist_recipient(&list, &address, &shown)) == 0)
+    bool ok = !pr_mail_addrlist_is_ambiguous(list) || ing_inject_fail(r, 422, "%s: " MAIL_ADDRLIST_AMBIGUOUS, name);
+    while (ok && (rc = pr_mail_addrlist_next(&list, &address, &shown)) == 0)
         ok = ing_inject_read_list(r, name, pr_buf_slice(&address), &e->rcpts);
     pr_buf_fini(&address);
     pr_buf_fini(&shown);

@@ -219,3 +219,18 @@ int pr_mail_addrlist_recipient(struct pr_slice *in, struct pr_buf *ret_address, 
     *in = pr_slice_from(s, n);
     return pr_mail_addrlist_next(&word, ret_address, ret_name);
 }
+
+bool pr_mail_addrlist_is_ambiguous(struct pr_slice list)
+{
+    struct pr_buf address = {0}, name = {0};
+    struct pr_slice other = list;
+    if (pr_slice_find(list, '@') == pr_slice_rfind(list, '@'))
+        return false;
+    bool differs = false;
+    while (!differs && pr_mail_addrlist_next(&list, &address, &name) == PR_OK &&
+           pr_mail_addrlist_recipient(&other, &address, &name) == PR_OK)
+        differs = list.len != other.len;
+    pr_buf_fini(&address);
+    pr_buf_fini(&name);
+    return differs;
+}

@@ -15,5 +15,8 @@
 PR_MUST_USE int pr_mail_addrlist_next(struct pr_slice *in, struct pr_buf *ret_address, struct pr_buf *ret_name);
 /* The same for recipients, of whom none may be taken for a name: `ann@a.example Bob <bob@b.example>` is two. */
 PR_MUST_USE int pr_mail_addrlist_recipient(struct pr_slice *in, struct pr_buf *ret_address, struct pr_buf *ret_name);
+/* True if these two read the list differently, as with `a@b Cem <c@d>`. Whoever can still be asked must not guess. */
+bool pr_mail_addrlist_is_ambiguous(struct pr_slice list);
+#define MAIL_ADDRLIST_AMBIGUOUS "an address stands before a name: put a comma after it, or quote the whole name"
 
 #endif

@@ -98,8 +98,8 @@ static bool add_entries(struct batch *b, struct pr_slice list)
 {
     struct pr_buf address = {0}, written = {0}, name = {0};
     int rc = 0;
-    bool ok = true;
-    while (ok && (rc = pr_mail_addrlist_recipient(&list, &address, &written)) == 0) {
+    bool ok = !pr_mail_addrlist_is_ambiguous(list) || ing_dialect_fail(b->t, "to: " MAIL_ADDRLIST_AMBIGUOUS);
+    while (ok && (rc = pr_mail_addrlist_next(&list, &address, &written)) == 0) {
         pr_buf_clear(&name);
         pr_mail_words_decode(pr_buf_slice(&written), &name);
         ok = add_entry(b, pr_buf_slice(&address), pr_buf_slice(&name));

@@ -56,6 +56,8 @@ def mailbox(draw, address):
     """As the request has it, and its name."""
     form = draw.choice(["object", "plain", "quoted"])
     name = phrase(draw, WORDS if form == "plain" else WORDS + SPECIAL[: 6 if form == "object" else 4])
+    if form == "plain" and name.startswith("a@b.example "):
+        form = "quoted"
     quoted = name.replace("\\", "\\\\").replace('"', '\\"')
     return {
         "object": {"name": name, "address": address},
@@ -100,6 +102,13 @@ def test_a_reader_gets_what_was_given(site, seed):
             if part.is_attachment()
         ]
         assert [name_in(m, "From"), name_in(m, "To"), m["Subject"], bodies, files] == given
+
+
+def test_an_address_before_a_name_is_not_guessed_at(site):
+    to = "ann@dest.example Bob <bob@dest.example>"
+    for who in ({"to": to}, {"to": "cem@dest.example", "cc": [to]}, {"recipients": [to]}):
+        status, answer, *_ = site.app.post({"from": SENDER, "text": "Hi", **who})
+        assert status == 422 and "put a comma after it" in answer["error"]["message"]
 
 
 def sent(site, to, **fields):

@@ -84,6 +84,7 @@ static void test_no_recipient_is_taken_for_a_name(void **state)
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
         read_all(pr_mail_addrlist_recipient, lists[i][0], &got);
         assert_string_equal(pr_buf_cstr(&got), lists[i][1]);
+        assert_int_equal(pr_mail_addrlist_is_ambiguous(pr_slice_str(lists[i][0])), i < 2);
     }
     pr_buf_fini(&got);
 }
