@@ -8,7 +8,7 @@ import pytest
 import yaml
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
-from harness.admin import Metrics
+from harness.admin import TOKEN, TOKENS, Admin, Metrics
 from harness.box import ROLES
 from harness.ports import free_port
 from harness.smtp import mail, stuff
@@ -211,15 +211,17 @@ def test_ingress_goes_slowly(box):
 def test_real_prometheus(box):
     """Three targets are up, and a counter has the value it must have."""
     ports = {role: free_port() for role in ROLES}
-    box.start(config={"admin": {role: f"127.0.0.1:{p}" for role, p in ports.items()}})
+    box.start(config={"admin": {**{role: f"127.0.0.1:{p}" for role, p in ports.items()}, "tokens": TOKENS}})
+    api = Admin(f"127.0.0.1:{ports['scheduler']}", token=TOKEN)
     for i in range(7):
         box.submit(f"p{i}@dest.example")
     box.sink.wait(n=7)
     web = free_port()
     # One address is enough: the scheduler knows the others.
-    assert [t["labels"]["__meta_postrider_node"] for t in box.api.get("/api/v1/sd")][0] == box.api.get("/api/v1/status")["node"]
+    assert [t["labels"]["__meta_postrider_node"] for t in api.get("/api/v1/sd")][0] == api.get("/api/v1/status")["node"]
     config = {"global": {"scrape_interval": "1s", "scrape_timeout": "1s"}, "scrape_configs": [
-        {"job_name": "postrider", "http_sd_configs": [{"url": f"http://127.0.0.1:{ports['scheduler']}/api/v1/sd", "refresh_interval": "1s"}],
+        {"job_name": "postrider", "http_sd_configs": [{"url": f"http://127.0.0.1:{ports['scheduler']}/api/v1/sd", "refresh_interval": "1s",
+                                                       "authorization": {"type": "Bearer", "credentials": TOKEN}}],
          "relabel_configs": [{"source_labels": ["__meta_postrider_role"], "target_label": "job"}]}]}
     path = f"{box.dir}/prometheus.yml"
     with open(path, "w", encoding="utf-8") as f:

@@ -113,7 +113,7 @@ def check_tenant(box):
         assert dkim.verify(box.sink.one("reader@one.example").content, dnsfunc=lambda name, timeout: published[name])
         post, = wait_until(lambda: [p for p in hook.posts if any(e["event"] == "delivered" for e in p.events)][:1], 60)
         assert post.headers["webhook-signature"].startswith("v1,")
-    delivered = box.answers[STATS]["total"]["delivered"] + sum(len(t.rcpts) for t in box.sink.all())
+    delivered = box.answers[STATS]["total"]["delivered"] + sum(len(t.rcpts) for t in box.sink.all() if t.sender)
     wait_until(lambda: Cli(box).json(*STATS.split())["total"]["delivered"] == delivered, 60, poll=2)
 
 

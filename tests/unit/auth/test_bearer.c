@@ -74,7 +74,7 @@ static void test_claims(void **state)
         {"", false, NULL},
     };
     for (size_t i = 0; i < PR_ARRAY_LEN(rows); i++) {
-        struct pr_claims_rules r = {logins, 2, "i", "a", "smtp", rows[i].introspected, false, false};
+        struct pr_claims_rules r = {logins, 2, "i", "a", "smtp", false, rows[i].introspected, false};
         struct pr_buf login = {0};
         const char *why = pr_claims_login(pr_slice_str(rows[i].json), &r, (pr_wall){1000 * 1000}, &login);
         if ((why == NULL) != (rows[i].login != NULL))

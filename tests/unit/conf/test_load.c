@@ -327,7 +327,7 @@ static const struct row rows[] = {
     {HOST "ingress: {auth: {dovecot: \"192.0.2.9:12345\"}}\n", 1, false, {"passwords would cross the internet in clear"}},
     {HOST "tables: [{name: t, type: oauth, servers: [\"https://login.example/\"]}]\n", 1, false, {"tokens that are not meant for it"}},
     {HOST "routes: [{domain: a.example, via: \"http://127.0.0.1.example/\", token: x}]\n", 1, false, {"the token is sent in clear"}},
-    {HOST "events: {consumers: [{name: a, type: webhook, webhook: {url: \"http://app.example/\", token: 0123456789abcdef}}]}\n", 1, false,
+    {HOST "events: {consumers: [{name: a, type: webhook, webhook: {url: \"http://app.example/\", token: 0123456789abcdef}}]}\n", 2, false,
      {"the token would cross the network in clear"}},
     {HOST "sources: [{name: a, ipv4: 192.0.2.1, proxy: {protocol: proxy_v2}}]\n" POOL, 1, false,
      {"2:11: error: the proxy of the source a has no address", "add proxy.address"}},
