@@ -6,7 +6,7 @@
 #include "scheduler/shard/limits/shard_pools.h"
 #include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/shard/limits/shard_sites.h"
-#include "scheduler/shard/limits/shard_slow_paths.h"
+#include "scheduler/shard/paths/path_table.h"
 #include "scheduler/shard/limits/shard_stops.h"
 #include "scheduler/shard/limits/shard_suspend.h"
 #include "scheduler/shard/limits/shard_warmup.h"

@@ -17,7 +17,7 @@
 #include "scheduler/shard/limits/shard_pools.h"
 #include "scheduler/shard/limits/shard_quota.h"
 #include "scheduler/shard/limits/shard_silence.h"
-#include "scheduler/shard/limits/shard_slow_paths.h"
+#include "scheduler/shard/paths/path_table.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_flows.h"
 #include "scheduler/shard/shard_parts.h"

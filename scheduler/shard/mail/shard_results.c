@@ -12,7 +12,7 @@
 #include "scheduler/shard/limits/shard_blocked.h"
 #include "scheduler/shard/limits/shard_members.h"
 #include "scheduler/shard/limits/shard_room.h"
-#include "scheduler/shard/limits/shard_slow_paths.h"
+#include "scheduler/shard/paths/shard_slow_paths.h"
 #include "scheduler/shard/limits/shard_warmup.h"
 #include "scheduler/shard/mail/shard_backlog.h"
 #include "scheduler/shard/reports/shard_dsn.h"

@@ -7,7 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "scheduler/shard/admin/shard_actions.h"
-#include "scheduler/shard/limits/shard_slow_paths.h"
+#include "scheduler/shard/paths/shard_slow_paths.h"
 #include "scheduler/shard/mail/shard_campaigns.h"
 #include "scheduler/shard/reports/confirmations.h"
 #include "scheduler/shard/reports/shard_suppress.h"

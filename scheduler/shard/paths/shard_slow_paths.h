@@ -5,13 +5,6 @@
 #include "scheduler/shard/reports/shard_take_back.h"
 #include "scheduler/shard/shard_flows.h"
 
-/* Called whenever the flow is arranged. */
-void sched_shard_slow_paths_list(struct shard *s, struct flow_entry *f, bool moved);
-/* The flow is transactional, and its pool has several sources. */
-static inline bool sched_shard_flow_is_watched(const struct flow_entry *f) { return pr_list_linked(&f->of_watched); }
-/* The source has been found slow within that time. destination: the recipients' own. */
-bool sched_shard_path_is_slow(struct shard *s, const char *destination, const struct pr_conf_source *source,
-                              uint64_t within_ms);
 /* Call it before the core hears of that. r: NULL for a job that is given back. */
 void sched_shard_slow_paths_job_ends(struct shard *s, const struct sched_ref *job, const struct wire_result *r);
 /* Whether to take the job back, because it has left for a slow path. */

@@ -1,61 +1,22 @@
 /* A path is slow when a deliverer's result says so, or when a flow's due mail has not left for a while, whatever the
  * cause (core/progress.h). Transactional flows then prefer the other sources of their pool (shard_flows.c), and jobs
  * that wait at a deliverer are taken back. Each leader finds this out for itself, and stores nothing. */
-#include "scheduler/shard/limits/shard_slow_paths.h"
+#include "scheduler/shard/paths/shard_slow_paths.h"
 
 #include "common/base/alloc.h"
 #include "common/conf/delivery/pool_relay.h"
-#include "common/conf/delivery/pool_rules.h"
 #include "common/net/failures.h"
 #include "scheduler/shard/limits/shard_blocked.h"
 #include "scheduler/shard/limits/shard_stops.h"
+#include "scheduler/shard/paths/path_table.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_parts.h"
 
 enum { PATHS_MAX = 10000, FLOWS_PER_SECOND = 20000, RECALL_MS = 3000 };
 
-struct shard_slow_paths {
-    struct pr_map paths;    /* key_of -> struct slow_path */
-    struct pr_list watched; /* flows, in the order in which they are looked at */
-    pr_mono found;          /* the latest path */
-};
-
-/* A relay is the same path for all destinations. */
-static uint64_t key_of(const char *destination, const struct pr_conf_source *source)
-{
-    return pr_hash(pr_slice_str(pr_source_is_relay(source) ? "" : destination), pr_hash(pr_slice_str(source->name), 0));
-}
-
 static const char *own_destination(const struct flow_entry *f)
 {
     return f->refusing != NULL ? f->refusing : f->destination;
-}
-
-static struct slow_path *find(const struct shard *s, const char *destination, const struct pr_conf_source *source)
-{
-    const struct pr_map *paths = &s->slow_paths->paths;
-    return source == NULL || pr_map_count(paths) == 0 ? NULL : pr_map_get(paths, key_of(destination, source));
-}
-
-bool sched_shard_path_is_slow(struct shard *s, const char *destination, const struct pr_conf_source *source,
-                              uint64_t within_ms)
-{
-    const struct slow_path *p = find(s, destination, source);
-    return p != NULL && pr_mono_since(sched_shard_now(s).mono, p->found) < within_ms;
-}
-
-void sched_shard_slow_paths_list(struct shard *s, struct flow_entry *f, bool moved)
-{
-    const struct pr_conf_pool *pool =
-        f->class_ == MAIL_CLASS_TRANSACTIONAL ? pr_config_pool_of(s->config, f->pool, f->domain) : NULL;
-    if (pool == NULL || pool->n_members < 2)
-        pr_list_remove(&f->of_watched);
-    else if (!sched_shard_flow_is_watched(f))
-        pr_list_push_back(&s->slow_paths->watched, &f->of_watched);
-    if (moved && sched_shard_flow_is_watched(f)) {
-        f->progress = (struct progress){0};
-        f->left_behind = sched_flow_info(s->sched, f->flow_id).issued;
-    }
 }
 
 static void tell(struct shard *s, const char *destination, const struct pr_conf_source *source, bool stalled)
@@ -72,12 +33,12 @@ static void tell(struct shard *s, const char *destination, const struct pr_conf_
 static void found(struct shard *s, struct flow_entry *f, const struct pr_conf_source *source, bool stalled)
 {
     struct shard_slow_paths *x = s->slow_paths;
-    struct slow_path *p = find(s, own_destination(f), source);
+    struct slow_path *p = sched_shard_slow_path(s, own_destination(f), source);
     if (source == NULL || source->nobody || (p == NULL && pr_map_count(&x->paths) >= PATHS_MAX))
         return;
     if (p == NULL) {
         p = pr_new(struct slow_path);
-        (void)pr_map_put(&x->paths, key_of(own_destination(f), source), p);
+        (void)pr_map_put(&x->paths, sched_shard_path_key(own_destination(f), source), p);
         tell(s, own_destination(f), source, stalled);
     }
     x->found = sched_shard_now(s).mono;
@@ -116,7 +77,7 @@ enum take_back_cause sched_shard_slow_paths_recall(struct shard *s, const struct
     if (f == NULL)
         return TAKE_BACK_NONE;
     struct pr_slice name = sched_attempt_source(s->sched, ref);
-    const struct slow_path *p = find(s, own_destination(f), pr_config_source_named(s->config, name));
+    const struct slow_path *p = sched_shard_slow_path(s, own_destination(f), pr_config_source_named(s->config, name));
     if (p == NULL || pr_slice_eq_str(name, f->source) || pr_mono_since(sched_shard_now(s).mono, p->found) > RECALL_MS)
         return TAKE_BACK_NONE;
     return p->stalled ? TAKE_BACK_STALLED : TAKE_BACK_STOPPED;
@@ -140,7 +101,8 @@ static void watch_flow(struct shard *s, struct flow_entry *f, pr_mono now)
 {
     uint64_t due = count_due(s, f);
     const struct pr_conf_source *source = due == 0 ? NULL : pr_config_source_named(s->config, pr_slice_str(f->source));
-    if (sched_progress_stalls(&f->progress, due, sched_slow_path_patience_ms(find(s, own_destination(f), source)), now))
+    if (sched_progress_stalls(&f->progress, due,
+                              sched_slow_path_patience_ms(sched_shard_slow_path(s, own_destination(f), source)), now))
         found(s, f, source, true);
 }
 
