@@ -119,7 +119,8 @@ def test_a_tenants_rate_is_shown_and_survives_a_restart(box):
     def send(tenant, kind="bulk"):
         head = f"X-Tenant: {tenant}\r\nX-Class: {kind}\r\nSubject: News\r\n\r\n"
         queued = box.submit(f"{tenant}{next(numbers)}@dest.example", head.encode())
-        return str(box.log("deliverer").wait("delivery", id=queued))
+        log = box.log("deliverer")
+        return str(wait_until(lambda: log.events("delivery", id=queued) or log.events("not_tried", id=queued)))
 
     site = "mx:mx.dest.example"  # without a deliverer, nobody can look up the domain's site
 
