@@ -153,7 +153,9 @@ int main(int argc, char **argv)
 {
     struct epoll_event events[256];
     bool with_silent = argc > 1 && strcmp(argv[1], "silent") == 0;
-    uint64_t every = argc > 2 && strcmp(argv[1], "policies") == 0 ? strtoull(argv[2], NULL, 10) : 0;
+    uint64_t every = 0;
+    if (argc > 2 && strcmp(argv[1], "policies") == 0 && pr_parse_u64(pr_slice_str(argv[2]), UINT64_MAX, &every) != 0)
+        return 2;
     int names = bound(SOCK_DGRAM, INADDR_LOOPBACK, 53), silent = with_silent ? bound(SOCK_STREAM, INADDR_ANY, 25) : -1;
     int epoll = epoll_create1(EPOLL_CLOEXEC), fd;
     if (names < 0 || (with_silent && silent < 0))
