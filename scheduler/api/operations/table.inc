@@ -369,6 +369,8 @@ OP("listScrapeTargets", "GET", "sd", sched_api_targets, VIEWER, ANY,
    .early = true, .gives = "ScrapeTargets")
 OP("getOpenApi", "GET", "openapi.json", sched_api_openapi, OPEN, ANY, "The OpenAPI document")
 
+PLAIN("getCaller", API_V2 "caller", sched_api_show_caller, VIEWER, ANY, "Show the rights of the request's token",
+      .early = true, .gives = "Caller")
 PLAIN("awaitRevision", API_V2 "revision", sched_api_revision, OPERATOR, ANY,
       "Wait until all earlier changes of customers and suppressions hold")
 PLAIN("getMetrics", "/metrics", sched_api_metrics, OPEN, NODE, "Metrics for Prometheus", .gives = "text/plain")

@@ -1,4 +1,5 @@
 #include "scheduler/api/routes/routes.h"
+#include "scheduler/api/api_caller.h"
 #include "scheduler/api/api_join.h"
 #include "scheduler/api/api_master_keys.h"
 #include "scheduler/api/customers/domain_actions.h"
