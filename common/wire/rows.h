@@ -85,9 +85,17 @@ struct wire_holders {
     struct wire_numbers left_ms;
 };
 
+/* One node's part in an action (scheduler/api/audit/README.md). */
 struct wire_audit {
     uint64_t at_ms, status;
     struct pr_slice tenant, who, act, target, reason;
+    uint64_t part, line; /* random; all parts of an action have the same line */
+    uint64_t steps;      /* the requests that it sums up */
+    uint64_t relayed;    /* 1: another node has passed them on */
+    uint64_t form;       /* enum audit_form */
+    struct wire_numbers counts;
+    struct pr_slice sample;
+    struct pr_slice about; /* the tenant whose recipients an operator's action may name */
 };
 
 /* These four: scheduler/journal/timeline.h. */

@@ -84,6 +84,8 @@ ROW(POSITION,   GATE, "position/*",            BYTES,           ANY,   TIMELESS,
 ROW(WEBHOOKS,   GATE, "webhooks/*",            BYTES,           ANY,   TIMED,    NO,  NO,  NULL) /* fanout_rows.c */
 ROW(WAITING,    GATE, "waiting/*",             PROTO(waiting),  ZERO,  TIMELESS, NO,  NO,  NULL) /* by shard */
 ROW(NOTIFIED,   GATE, "notified",              BYTES,           ZERO,  TIMELESS, NO,  NO,  NULL) /* notifier.h */
+/* by time and part: scheduler/api/audit */
+ROW(AUDIT,      GATE, "audit/*",               PROTO(audit),    ZERO,  TIMELESS, YES, OWN, NULL)
 /* by tenant or campaign */
 ROW(GUARD,      GATE, "guard/*",               LE64(guard),     ZERO,  TIMED,    YES, NO,  NULL)
 

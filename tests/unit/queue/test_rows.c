@@ -63,6 +63,7 @@ static void test_keys(void **state)
                                                       "webhooks/position",
                                                       "waiting/1",
                                                       "notified",
+                                                      "audit/1",
                                                       "guard/t",
                                                       "\377am",
                                                       "\377at",
