@@ -127,7 +127,8 @@ static void ack_encode(struct wire_encoder *e, const struct wire_msg *m, Postrid
     p->items = PB_ARRAY(e->arena, Postrider__EnqueueAckItem, postrider__enqueue_ack_item__init, a->n);
     for (size_t i = 0; i < a->n; i++) {
         p->items[i]->token = pr_wire_put_token(&a->items[i].token);
-        p->items[i]->status = a->items[i].status;
+        p->items[i]->cancelled = a->items[i].status == WIRE_ACK_CANCELLED;
+        p->items[i]->status = p->items[i]->cancelled ? WIRE_ACK_INVALID : a->items[i].status;
         p->items[i]->msg_id = a->items[i].msg_id;
         p->items[i]->repeated = a->items[i].repeated;
         p->items[i]->found = pb_from(a->items[i].found);
@@ -148,7 +149,7 @@ static int ack_decode(struct wire_decoder *d, const Postrider__Frame *frame, str
     struct wire_enqueue_ack_item *items = pr_arena_alloc(d->arena, p->n_items * sizeof *items);
     for (size_t i = 0; i < p->n_items; i++) {
         WIRE_CHECK(p->items[i]->status < WIRE_ACK_NR, PR_EPARSE);
-        items[i].status = (enum wire_ack_status)p->items[i]->status;
+        items[i].status = p->items[i]->cancelled ? WIRE_ACK_CANCELLED : (enum wire_ack_status)p->items[i]->status;
         items[i].msg_id = p->items[i]->msg_id;
         items[i].repeated = p->items[i]->repeated;
         items[i].found = pb_slice(p->items[i]->found);

@@ -208,6 +208,7 @@ enum wire_ack_status {
     WIRE_ACK_OVER_SHARE,
     WIRE_ACK_QUEUE_LIMIT,
     WIRE_ACK_SLOW_DOWN, /* send it again in a moment */
+    WIRE_ACK_CANCELLED, /* refused until its campaign is resumed; 0.6.0 reads it as INVALID */
     WIRE_ACK_NR,
 };
 /* The messages that wait for the same daily budgets as a new one. */

@@ -91,6 +91,7 @@ enum ing_refusal_id {
     ING_R_UNAVAILABLE,
     ING_R_UNKNOWN_OUTCOME,
     ING_R_INVALID,
+    ING_R_CANCELLED,
     ING_R_HEADER,
     ING_R_LOOKUP,
     ING_REFUSAL_NR,

@@ -179,6 +179,7 @@ enum ing_spool_status {
     ING_SPOOL_TAKEN,       /* another request has used its token; not for SMTP, where tokens are random */
     ING_SPOOL_OVER_SHARE,  /* its tenant has used its fair share: 452 4.3.1 */
     ING_SPOOL_QUEUE_LIMIT, /* its tenant has queued all that its plan allows: 452 4.3.1 */
+    ING_SPOOL_CANCELLED,   /* its campaign is cancelled: 550 5.7.1 */
     ING_SPOOL_KNOWN,       /* like OK, for an import whose key the queue has had before */
     ING_SPOOL_MAY_EXPIRE,  /* like OK, but more mail waits than daily budgets let out in its lifetime */
     ING_SPOOL_STATUS_NR,

@@ -18,6 +18,7 @@ const struct inject_outcome ing_inject_outcomes[ING_SPOOL_STATUS_NR] = {
     [ING_SPOOL_TAKEN] = {422, "key_used", "another request has used this Idempotency-Key, so this was not sent"},
     [ING_SPOOL_OVER_SHARE] = {429, "over_share", "this tenant has used its share of the service"},
     [ING_SPOOL_QUEUE_LIMIT] = {429, "queue_limit", "this tenant has reached its limit of queued mail"},
+    [ING_SPOOL_CANCELLED] = {422, "campaign_cancelled", "this campaign is cancelled: resume it, or use another name"},
 };
 
 static const struct inject_outcome troubles[] = {
