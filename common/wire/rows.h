@@ -132,6 +132,15 @@ struct wire_waiting {
     struct pr_slice page; /* scheduler/stats/waiting.h */
 };
 
+/* What a shard has had of a campaign: scheduler/storage/queue/campaign_rows.h. */
+struct wire_campaign {
+    uint64_t first_ms, last_ms;    /* when messages were accepted */
+    uint64_t start_ms;             /* the earliest first attempt since it last had nothing queued */
+    uint64_t accepted, delivered;  /* recipients */
+    uint64_t messages, recipients; /* in the queue */
+    uint64_t place;                /* among the remembered campaigns, plus one; 0: it goes with its last message */
+};
+
 /* The message RowInForce has the name in_force. */
 #define WIRE_ROWS(X)                                                                                                   \
     X(learned, mail_learned)                                                                                           \
@@ -145,6 +154,7 @@ struct wire_waiting {
     X(tombstone, wire_tombstone)                                                                                       \
     X(holders, wire_holders)                                                                                           \
     X(audit, wire_audit)                                                                                               \
+    X(campaign, wire_campaign)                                                                                         \
     X(mark, wire_mark)                                                                                                 \
     X(runs, wire_runs)                                                                                                 \
     X(fence, wire_fence)                                                                                               \

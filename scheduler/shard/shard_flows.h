@@ -4,9 +4,7 @@
 
 #include "scheduler/core/progress.h"
 #include "scheduler/shard/shard_internal.h"
-
-/* In place of the campaign in a flow's tenant: see mail/shard_campaigns.h. */
-#define FLOW_MIXED_CAMPAIGNS "\x7f"
+#include "scheduler/storage/queue/campaign_rows.h"
 
 struct flow_entry {
     uint32_t flow_id;

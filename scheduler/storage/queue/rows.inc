@@ -88,10 +88,16 @@ ROW(NOTIFIED,   GATE, "notified",              BYTES,           ZERO,  TIMELESS,
 ROW(AUDIT,      GATE, "audit/*",               PROTO(audit),    ZERO,  TIMELESS, YES, OWN, NULL)
 /* by tenant or campaign */
 ROW(GUARD,      GATE, "guard/*",               LE64(guard),     ZERO,  TIMED,    YES, NO,  NULL)
+/* these two: campaign_rows.h */
+ROW(CAMPAIGNS_COUNTED, GATE, "campaigns-counted", LE64(number), ANY,   TIMELESS, NO,  NO,  NULL)
+ROW(SUBMITTED,  GATE, "campaign-submitted/*",  PROTO(mark),     ZERO,  TIMELESS, NO,  NO,  NULL)
 
 ROW(TENANT_MESSAGE,   DEDUP, "\377am*", BYTES, ANY,  TIMED, NO,  NO,  NULL) /* tenant_mail.h */
 ROW(TENANT_TOTALS,    DEDUP, "\377at*", PROTO(queued), ANY, TIMED, NO,  NO,  NULL)
 ROW(DICTIONARY_USE,   DEDUP, "\377c*",  BYTES, ANY,  TIMED, NO,  NO,  NULL) /* dictionary_rows.h */
+ROW(CAMPAIGN,         DEDUP, "\377ga*", PROTO(campaign), ANY, TIMED, NO, OWN, NULL) /* campaign_rows.h */
+ROW(CAMPAIGN_PLACE,   DEDUP, "\377gp*", BYTES, ANY,  TIMED, NO,  NO,  NULL)
+ROW(CAMPAIGN_TURN,    DEDUP, "\377gt*", LE64(number), ANY, TIMED, NO,  NO,  NULL)
 ROW(JOURNAL,          DEDUP, "\377j*",  BYTES, ANY,  TIMED, NO,  OWN, NULL) /* journal_rows.h */
 ROW(REQUEST,          DEDUP, "\377k*",  BYTES, ANY,  TIMED, NO,  NO,  NULL) /* apply/fsm_requests.h */
 ROW(IMPORT,           DEDUP, "\377m*",  BYTES, ANY,  TIMED, NO,  NO,  NULL)
