@@ -81,6 +81,7 @@ ROW(QUEUED,     GATE, "queued/*",              PROTO(queued_page), ZERO, TIMELES
 ROW(BALANCE,    GATE, "balance/*",             BYTES,           HOMES, TIMED,    NO,  NO,  NULL) /* balance_pages.h */
 /* position.h, shard_position.h */
 ROW(POSITION,   GATE, "position/*",            BYTES,           ANY,   TIMELESS, NO,  NO,  NULL)
+ROW(EVENTS_GONE, GATE, "events-gone",          BYTES,           ANY,   TIMELESS, NO,  NO,  NULL) /* retention.c */
 ROW(WEBHOOKS,   GATE, "webhooks/*",            BYTES,           ANY,   TIMED,    NO,  NO,  NULL) /* fanout_rows.c */
 ROW(WAITING,    GATE, "waiting/*",             PROTO(waiting),  ZERO,  TIMELESS, NO,  NO,  NULL) /* by shard */
 ROW(NOTIFIED,   GATE, "notified",              BYTES,           ZERO,  TIMELESS, NO,  NO,  NULL) /* notifier.h */

@@ -60,6 +60,7 @@ static void test_keys(void **state)
                                                       "queued/1",
                                                       "balance/1/0",
                                                       "position/c",
+                                                      "events-gone",
                                                       "webhooks/position",
                                                       "waiting/1",
                                                       "notified",
