@@ -13,6 +13,7 @@
 
 #include "common/base/array.h"
 #include "common/base/assert.h"
+#include "scheduler/storage/queue/apply/fsm_campaigns.h"
 #include "scheduler/storage/queue/apply/fsm_customers.h"
 #include "scheduler/storage/queue/apply/fsm_stats.h"
 #include "scheduler/storage/queue/apply/fsm_dictionary.h"
@@ -134,6 +135,7 @@ static int load_all(struct fsm *f)
 {
     int err = load_meta(f);
     pr_suppress_news_all(&f->listed);
+    pr_fsm_campaigns_load(f->campaigns);
     if (err == 0)
         err = pr_ages_load(f);
     if (err == 0)
@@ -158,6 +160,7 @@ int pr_fsm_open(struct kv *kv, struct fsm **ret_fsm, struct pr_buf *reterr)
     struct fsm *f = pr_new(struct fsm);
     f->kv = kv;
     f->tenants = pr_fsm_tenants_new();
+    f->campaigns = pr_fsm_campaigns_new(f);
     f->spill_bytes = SPILL_BYTES;
     f->spill_rows = FSM_SPILL_ROWS;
     pr_map_init(&f->flows, 0);
@@ -182,6 +185,7 @@ void pr_fsm_free(struct fsm *f)
     pr_dedup_fini(&f->dedup);
     pr_ages_fini(&f->ages);
     pr_fsm_tenants_free(f->tenants);
+    pr_fsm_campaigns_free(f->campaigns);
     pr_fsm_events_fini(f);
     pr_fsm_journal_fini(f);
     pr_stage_free(f->stage);
@@ -262,7 +266,9 @@ static int apply_command(struct fsm *f, const struct cmd *c)
         return pr_fsm_apply_retry(f, &c->admin);
     case CMD_GATE_PUT:
     case CMD_GATE_DEL:
-        return pr_fsm_apply_gate(f, c->type, &c->gate);
+        PR_TRY(pr_fsm_apply_gate(f, c->type, &c->gate));
+        pr_fsm_campaigns_follow(f->campaigns, &c->gate);
+        return 0;
     case CMD_EPOCH:
         pr_fsm_apply_epoch(f, &c->epoch);
         return 0;
@@ -372,6 +378,7 @@ static int apply_entry(struct fsm *f, uint64_t index, struct pr_slice entry)
         if (err != 0)
             return err;
     }
+    PR_TRY(pr_fsm_campaigns_end(f->campaigns));
     end_dedup(f);
     pr_fsm_events_end(f);
     pr_fsm_journal_end(f);

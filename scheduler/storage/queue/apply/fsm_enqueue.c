@@ -6,6 +6,7 @@
 #include "common/base/assert.h"
 #include "common/base/plant.h"
 #include "common/pack/pack.h"
+#include "scheduler/storage/queue/apply/fsm_campaigns.h"
 #include "scheduler/storage/queue/apply/fsm_dictionary.h"
 #include "scheduler/storage/queue/apply/fsm_requests.h"
 #include "scheduler/storage/queue/apply/fsm_tenants.h"
@@ -208,6 +209,7 @@ int pr_fsm_do_enqueue(struct fsm *f, const struct cmd_enqueue *e, bool nested, e
     pr_fsm_add_groups(f, e, &m, 0);
     store_message(f, e, &m);
     pr_fsm_tenant_add(f, &m);
+    pr_fsm_campaigns_accept(f->campaigns, &m, e);
     if (e->body_id != 0)
         close_upload(f, e->body_id, &upload);
     if (token)

@@ -2,6 +2,7 @@
 #include "scheduler/storage/queue/apply/fsm_erase.h"
 
 #include "common/base/alloc.h"
+#include "scheduler/storage/queue/apply/fsm_campaigns.h"
 #include "scheduler/storage/queue/apply/fsm_dictionary.h"
 #include "scheduler/storage/queue/apply/fsm_journal.h"
 #include "scheduler/storage/queue/apply/fsm_tenants.h"
@@ -29,11 +30,25 @@ static int edit_events(struct fsm *f, const struct wire_edit *e)
     return overwrite(f, KV_EVENT, e->key, e);
 }
 
+/* The mask may change the name of its campaign. */
+static int edit_message(struct fsm *f, const struct wire_edit *e)
+{
+    uint64_t msg_id;
+    if (pr_key_msg_parse(e->key, &msg_id) != 0)
+        return PR_ENOTFOUND;
+    pr_fsm_campaigns_recount(f->campaigns, msg_id, false);
+    int err = overwrite(f, KV_MSG, e->key, e);
+    pr_fsm_campaigns_recount(f->campaigns, msg_id, true);
+    return err;
+}
+
 static int edit_row(struct fsm *f, const struct wire_edit *e)
 {
     if (e->family == KV_EVENT)
         return edit_events(f, e);
-    return e->family == KV_MSG || e->family == KV_GATE ? overwrite(f, (enum kv_cf)e->family, e->key, e) : PR_ECONFLICT;
+    if (e->family == KV_MSG)
+        return edit_message(f, e);
+    return e->family == KV_GATE ? overwrite(f, KV_GATE, e->key, e) : PR_ECONFLICT;
 }
 
 /* ---- waiting mail ---- */

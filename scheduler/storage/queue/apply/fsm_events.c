@@ -1,5 +1,6 @@
 /* fsm_events.c - writes the event log (event_rows.h) and the balances of tenants, in the entry that causes the events; EVENTS and HEARD. */
 #include "common/base/endian.h"
+#include "scheduler/storage/queue/apply/fsm_campaigns.h"
 #include "scheduler/storage/queue/apply/fsm_journal.h"
 #include "scheduler/storage/queue/balance_pages.h"
 #include "scheduler/storage/queue/event_rows.h"
@@ -80,6 +81,7 @@ static void move_to_deleted(struct fsm *f, struct pr_slice tenant)
 
 void pr_fsm_count_waiting(struct fsm *f, const struct fsm_msg *m, int64_t more)
 {
+    pr_fsm_campaigns_waiting(f->campaigns, m, more);
     struct event_balance *b = more != 0 && is_logged(f, m) ? balance_of(f, m) : NULL;
     if (b != NULL)
         b->waiting += (uint64_t)more;
@@ -206,6 +208,8 @@ void pr_fsm_event(struct fsm *f, const struct fsm_msg *m, const struct fsm_group
     static const struct qread_rcpt silence;
     struct event_log *l = &f->log;
     pr_fsm_journal_event(f, m, g, e);
+    if (e->kind == MAIL_EVENT_DELIVERED)
+        pr_fsm_campaigns_delivered(f->campaigns, m);
     if (!is_logged(f, m))
         return;
     count_event(f, m, e->kind);
@@ -321,8 +325,10 @@ int pr_fsm_hear(struct fsm *f, struct pr_slice items)
             err = pr_fsm_suppress(f, &h);
         if (err != 0)
             return err;
-        if (h.quiet && h.kind == MAIL_EVENT_TENANT_DELETED)
+        if (h.quiet && h.kind == MAIL_EVENT_TENANT_DELETED) {
             move_to_deleted(f, h.tenant);
+            pr_fsm_campaigns_forget_tenant(f->campaigns, h.tenant);
+        }
         if (!h.quiet && f->log.head.on && !f->replaying)
             log_heard(f, &h);
     }

@@ -96,6 +96,7 @@ struct fsm {
     struct rec_counters counters;
     struct ages ages;
     struct fsm_tenants *tenants;
+    struct fsm_campaigns *campaigns;
     struct note_count notes;
     struct event_log log;
     struct fsm_journal journal;
