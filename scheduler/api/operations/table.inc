@@ -25,7 +25,7 @@
     TEXT("pattern", "Text of a refusal in the statistics"), \
     TEXT("tags", "Only mail with all of these tags, separated by commas"), \
     TEXT("without", "Only events that lack these, separated by commas: provider, source, campaign, sending_domain"), \
-    BOOLEAN("counted", "Omit deliveries to a content filter, and feedback reports other than complaints"), TIMES, \
+    BOOLEAN("counted", "Only what the statistics count, so no repeated reports"), TIMES, \
     INTERNAL("shards")
 #define TIMES \
     NUMBER("since_s", 0, UINT32_MAX, "Start this many seconds ago"), \
@@ -346,7 +346,7 @@ OP("reloadConfig", "POST", "config", sched_api_config_reload, OPERATOR, NODES,
    "Make schedulers reload their configuration files",
    .early = true, .merge = &sched_merge_nodes, .takes = "Reason", .gives = "Reloads")
 OP("listAudit", "GET", "audit", sched_api_audit_list, VIEWER, NODES, "Recent changes by operators, newest first",
-   .early = true, .merge = &sched_merge_audit, .gives = "Audit")
+   .early = true, .merge = &sched_merge_audit, .gives = "Audit", PARAMS(ROWS("limit", 20000, 20000)))
 OP("getBackups", "GET", "backups", sched_api_backups, VIEWER, ANY, "Show the progress of backups",
    .one_node = true, .gives = "Backups")
 OP("startBackup", "POST", "backups", sched_api_backups_start, ADMIN, OWNER, "Start a backup to backup.to",
