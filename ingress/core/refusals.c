@@ -137,7 +137,7 @@ const struct ing_refusal ing_refusals[ING_REFUSAL_NR] = {
     [ING_R_UNAVAILABLE] = {ING_WHY_UNAVAILABLE, {451, "4.3.0", "Queue is not available, try again later"}},
     [ING_R_UNKNOWN_OUTCOME] = {ING_WHY_UNAVAILABLE, {451, "4.4.2", "Queue did not confirm the message, try again later"}},
     [ING_R_INVALID] = {ING_WHY_UNAVAILABLE, {554, "5.3.0", "Queue refused the message"}},
-    [ING_R_CANCELLED] = {ING_WHY_HEADER, {550, "5.7.1", "Campaign is cancelled; resume it, or use another name"}},
+    [ING_R_CANCELLED] = {ING_WHY_POLICY, {550, "5.7.1", "Campaign is cancelled; resume it, or use another name"}},
     [ING_R_HEADER] = {ING_WHY_HEADER, {552, "5.3.4", "Message header is larger than the limit"}},
     [ING_R_LOOKUP] = {ING_WHY_LOOKUP, {451, "4.3.0", "Address lookup failed, try again later"}},
 };

@@ -297,6 +297,7 @@ uint64_t sched_flow_waiting(const struct sched *s, uint32_t flow);
 #define SCHED_GUARD_MARK "\x1c" /* before a name: a second suspension of it, which the reputation guard has made */
 #define SCHED_ALL_TENANTS ""
 #define SCHED_UNREAD_TENANTS "\x7f" /* all too, with an end of its own: their limits cannot be read */
+#define SCHED_ALL_CAMPAIGNS "\x7f\x7f" /* all mail that has a campaign */
 /* Issues nothing more of this tenant until that time (PR_MONO_NEVER: until it is resumed), not even in a flush. The shell recalls
  * the jobs that have left. Writes nothing, and does not affect other tenants. Call it after sched_start; the flows need not be known yet.
  * A campaign is named as pr_mail_flow_campaign does. */

@@ -39,6 +39,8 @@ static void find(const struct sched *s, struct pr_slice name, const struct tenan
         consider_both(s, pr_buf_slice(&text), ret);
         pr_buf_fini(&text);
     }
+    if (campaign.len > 0)
+        consider(s, PR_SLICE_LIT(SCHED_ALL_CAMPAIGNS), ret);
     consider(s, PR_SLICE_LIT(SCHED_UNREAD_TENANTS), ret);
     consider(s, PR_SLICE_LIT(SCHED_ALL_TENANTS), ret);
 }

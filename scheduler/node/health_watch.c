@@ -67,7 +67,7 @@ static void watch_suspensions(struct node *n)
     size_t count = 0;
     for (size_t i = 0; i < l.n; i++) {
         const struct suspension *x = l.items[i];
-        if (x->until_ms != UINT64_MAX || x->since_ms + SCHED_DAY_MS > now_ms ||
+        if (x->until_ms != UINT64_MAX || x->since_ms + SCHED_DAY_MS > now_ms || sched_suspension_cancels(x->limits) ||
             sched_suspension_origin(x) == SUSPENSION_BY_GUARD || sched_suspension_is_all(x->scope, x->name))
             continue;
         newest = newest == NULL || x->since_ms > newest->since_ms ? x : newest;

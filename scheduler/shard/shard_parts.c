@@ -29,6 +29,7 @@ const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_suspend_part, /* these tell the core what limits mail, before it hears of flows */
     &sched_shard_stops_part,
     &sched_shard_copies_part,
+    &sched_shard_catch_up_part,
     &sched_shard_publish_part,
     &sched_shard_tenants_part,
     &sched_shard_quotas_part,
@@ -57,6 +58,7 @@ const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_suppress_part, /* these three take back what the jobs have left out */
     &sched_shard_unread_part,
     &sched_shard_untimely_part,
+    &sched_shard_cancels_part,
     &sched_shard_actions_part,
     &sched_shard_take_back_part,
     &sched_shard_quarantine_part, /* holds mail before a lane can get it */

@@ -51,6 +51,13 @@ int pr_campaign_read(struct stage *s, struct pr_slice name, struct wire_campaign
     return rc == PR_ENOTFOUND ? 0 : rc;
 }
 
+uint64_t pr_campaign_ending(struct stage *s, struct pr_slice name)
+{
+    (void)s;
+    (void)name;
+    return 0;
+}
+
 void pr_campaign_keys(struct pr_slice tenant, struct pr_arena *arena, struct pr_slice *ret_from,
                       struct pr_slice *ret_to)
 {

@@ -30,6 +30,8 @@ struct pr_slice pr_campaign_of_message(struct pr_slice flow_tenant, struct pr_sl
 bool pr_campaigns_are_counted(struct stage *s);
 /* All zero if the shard has no such row. */
 PR_MUST_USE int pr_campaign_read(struct stage *s, struct pr_slice name, struct wire_campaign *ret);
+/* Its queued recipients that were deleted during an attempt, and only wait for that to end. 0 after an error. */
+uint64_t pr_campaign_ending(struct stage *s, struct pr_slice name);
 
 /* The arguments are valid during the call. False ends the scan. */
 typedef bool (*pr_campaign_fn)(void *data, struct pr_slice name, const struct wire_campaign *c);
