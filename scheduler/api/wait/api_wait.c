@@ -127,9 +127,10 @@ static json_t *plan_batch(struct question *q, struct pr_slice domain, uint32_t r
         domain.len > 0 ? resolve(q, domain) : pr_config_destination(f->config, PR_SLICE_LIT(WAIT_SMALL_DESTINATIONS));
     uint64_t life_ms = pr_config_tenant_lifetime(f->config, ask.tenant, class_, stored.as_tenant.lifetime_ms[class_]);
     pr_json(&text, J_OBJECT(NULL, J_SLICE("destination", to), J_SLICE("receiver", to), J_SLICE("tenant", ask.tenant),
-                            J_STR("pool", pool == NULL ? "" : pool->name), J_UINT("class", class_),
-                            J_UINT("rows", rows), J_UINT("reason", due_ms > f->now_ms ? WAIT_SCHEDULED : WAIT_NONE),
-                            J_UINT("due_ms", due_ms), J_UINT("expiry_ms", due_ms + life_ms),
+                            J_SLICE("campaign", q->campaign), J_STR("pool", pool == NULL ? "" : pool->name),
+                            J_UINT("class", class_), J_UINT("rows", rows),
+                            J_UINT("reason", due_ms > f->now_ms ? WAIT_SCHEDULED : WAIT_NONE), J_UINT("due_ms", due_ms),
+                            J_UINT("expiry_ms", due_ms + life_ms),
                             J_UINT("last_expiry_ms",
                                    sched_times_last_expiry(&(struct sched_times){0}, due_ms, due_ms + life_ms)),
                             J_BOOL("default_lifetime", sched_times_is_default(life_ms, f->config->queue.lifetime_ms)),
