@@ -1,6 +1,7 @@
 /* commands.c - every command of postrider, in the order of its help. */
 #include "common/base/alloc.h"
 #include "deploy/cli/base/commands.h"
+#include "deploy/cli/commands/campaign/states.h"
 #include "deploy/cli/customers/erase.h"
 #include "deploy/cli/names.h"
 
@@ -233,12 +234,24 @@ const struct cli_command cli_commands[] = {
      "template. Letter and subject are Handlebars templates: the column \"First Name\" is {{first_name}}.\n"
      "The command first counts the good, repeated, invalid and suppressed rows, and says when the mailing will be done.\n"
      "Run again within a week, with any list or letter, it skips those whose copy of CAMPAIGN is sent or queued.\n"
-     "Exit code 7: some rows are invalid. 5: it was interrupted; run it again. 4: mail would expire; nothing was sent.\n"},
+     "Exit code 7: some rows are invalid. 5: it was interrupted; run it again. 4: mail would expire, or the\n"
+     "campaign is cancelled.\n"},
+    {"campaign", "list", "[CAMPAIGN]", 0, 1, TAKES(LISTING, CLI_SORT_BY, CLI_TENANT, CLI_STATE), CLI_SHAPING, cli_cmd_campaign_list,
+     "list campaigns with their state and progress",
+     "A campaign is scheduled, sending, suspended, cancelled or done. The numbers are recipients. One that `campaign send`\n"
+     "did not submit is done when its queue is empty and it has had no new mail for five minutes.\n"},
+    {"campaign", "cancel", "CAMPAIGN", 1, 1, TAKES(WISHES, CLI_TENANT, CLI_YES), CLI_SHAPING, cli_cmd_campaign_cancel,
+     "delete a campaign's mail, and refuse more of it",
+     "Without --yes, it shows how many messages and recipients are queued, and asks. Nobody gets a bounce. A message whose\n"
+     "delivery has begun may still arrive, but is not tried again. New mail is refused until `campaign resume`.\n"
+     "--tenant is needed if several tenants have a campaign of that name. Exit code 7: a shard has not confirmed it.\n"},
     {"campaign", "suspend", "CAMPAIGN", 1, 1, TAKES(SUSPEND, CLI_TENANT), CLI_SHAPING, cli_cmd_suspend, "pause delivery of a campaign",
      "CAMPAIGN is the name that its messages were submitted with. With --tenant, only that tenant's campaign is paused;\n"
      "without it, campaigns of that name are paused for all tenants. Otherwise works like `dest suspend`.\n"},
-    {"campaign", "resume", "CAMPAIGN", 1, 1, TAKES(WISHES, CLI_TENANT, CLI_ORIGIN), CLI_SHAPING, cli_cmd_resume, "resume delivery of a campaign",
-     "Give --tenant if the campaign was suspended with it.\n"},
+    {"campaign", "resume", "CAMPAIGN", 1, 1, TAKES(WISHES, CLI_TENANT, CLI_ORIGIN), CLI_SHAPING, cli_cmd_campaign_resume,
+     "end the suspension or cancellation of a campaign",
+     "With --tenant, only that tenant's campaign is resumed, even if it was suspended for all tenants. After a cancellation,\n"
+     "new mail is accepted again; the deleted mail does not come back.\n"},
     {"campaign", "why", "CAMPAIGN", 1, 1, TAKES(CLI_WATCH, CLI_TENANT), CLI_SHAPING, cli_cmd_why,
      "say why a campaign waits, until when, and what to do",
      "The time allows for warm-ups, rates, quotas, suspensions and the other mail in the queue.\n"},

@@ -12,7 +12,6 @@
 #include "deploy/cli/client/api.h"
 #include "deploy/cli/client/merged_list.h"
 #include "deploy/cli/client/request.h"
-#include "deploy/cli/client/wait.h"
 #include "deploy/cli/commands/explain/explain.h"
 #include "deploy/cli/commands/override.h"
 
@@ -224,38 +223,6 @@ static void say_transports(const struct cli *c, const struct pr_config *config, 
              act->limits ? "limit" : "stop", c->args[0]);
 }
 
-/* Any name may be suspended, since mail can name a tenant that nobody has declared. */
-static void warn_of_unknown_tenant(const struct api *a, const char *name)
-{
-    struct api quiet = *a;
-    struct pr_buf path = {0};
-    json_t *any = NULL, *named = NULL;
-    quiet.quiet = true;
-    pr_buf_str(&path, "/api/v2/tenants?limit=1");
-    (void)cli_api_one(&quiet, "GET", pr_buf_cstr(&path), NULL, &any);
-    cli_http_parameter("tenant", name, &path);
-    if (json_array_size(json_object_get(any, "tenants")) > 0 &&
-        cli_api_one(&quiet, "GET", pr_buf_cstr(&path), NULL, &named) == CLI_OK &&
-        json_array_size(json_object_get(named, "tenants")) == 0)
-        cli_note("warning: `postrider tenant list` has no tenant \"%s\": check the spelling", name);
-    json_decref(any);
-    json_decref(named);
-    pr_buf_fini(&path);
-}
-
-/* A campaign may be suspended before its mail is submitted. */
-static void warn_of_unknown_campaign(const struct cli *c, const struct api *a)
-{
-    struct pr_buf query = {0};
-    cli_http_parameter("campaign", c->args[0], &query);
-    cli_http_parameter("tenant", c->values[CLI_TENANT], &query);
-    json_t *wait = cli_wait_get(a, pr_buf_cstr(&query) + 1);
-    if (wait != NULL && cli_api_num(wait, "messages") == 0)
-        cli_note("warning: found no waiting mail of a campaign \"%s\": check the spelling", c->args[0]);
-    json_decref(wait);
-    pr_buf_fini(&query);
-}
-
 static int change(struct cli *c, const struct act *act)
 {
     struct api a = {0};
@@ -279,10 +246,9 @@ static int change(struct cli *c, const struct act *act)
         code = cli_api_end(&a, report(c, &a, o, act));
     if (code == CLI_OK && act->begins)
         say_transports(c, a.config, act);
-    if (code == CLI_OK && act == &suspend && json_object_get(body, "tenant") != NULL)
-        warn_of_unknown_tenant(&a, cli_api_str(body, "tenant"));
-    if (code == CLI_OK && act == &suspend && json_object_get(body, "campaign") != NULL)
-        warn_of_unknown_campaign(c, &a);
+    if (code == CLI_OK && json_object_get(o, "routed") != NULL)
+        cli_note("this does not %s the mail for %s that routes send through another next hop (see postrider dest list)", act->limits ? "limit" : "stop",
+                 cli_api_str(o, "routed"));
     if (code == CLI_OK && act == &resume && strcmp(c->args[0], "*") == 0 && !cli_has(c, CLI_DRY_RUN))
         cli_say_suspensions(&a, false); /* followers may still list that of all mail */
     json_decref(o);

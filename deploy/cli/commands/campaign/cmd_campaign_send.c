@@ -20,6 +20,7 @@
 #include "deploy/cli/client/wait.h"
 #include "deploy/cli/commands/campaign/posting.h"
 #include "deploy/cli/commands/campaign/readers.h"
+#include "deploy/cli/commands/campaign/states.h"
 
 #define STORED "template:"
 #define SUPPRESSED_LINE SIZE_MAX /* in place of its number: the reader has been counted */
@@ -37,6 +38,7 @@ struct campaign {
     FILE *checked; /* a struct checked_line before each line */
     json_t *domains;
     size_t rows[CLI_READER_NR], queued;
+    bool cancelled; /* while it was being sent */
     size_t percent; /* that the progress bar shows */
 };
 
@@ -202,6 +204,10 @@ static int on_sent(void *data, size_t number, struct pr_slice line, const json_t
     struct campaign *m = data;
     struct pr_slice error = pr_slice_str(pr_tree_text(result, "error"));
     (void)line;
+    if (pr_slice_eq_str(error, "campaign_cancelled")) {
+        m->cancelled = true;
+        return cli_fail(CLI_REFUSED, "%s", pr_tree_text(result, "message"));
+    }
     if (pr_slice_starts(error, PR_SLICE_LIT("sender_")) || (error.len > 0 && cli_has(m->c, CLI_TEST)))
         return cli_fail(CLI_FAILED, "%s", pr_tree_text(result, "message"));
     if (number != SUPPRESSED_LINE && error.len > 0)
@@ -236,6 +242,7 @@ static json_t *ask_forecast(const struct campaign *m)
     if (pr_mail_addrlist_next(&from, &sender, &name) == 0)
         cli_http_parameter("sender", pr_buf_cstr(&sender), &query);
     cli_http_parameter("tenant", m->c->values[CLI_TENANT], &query);
+    cli_http_parameter("campaign", m->c->args[0], &query);
     cli_http_parameter("class", m->c->values[CLI_CLASS], &query);
     json_t *answer = cli_wait_get(&m->api, pr_buf_cstr(&query));
     json_decref(largest);
@@ -283,6 +290,43 @@ static int refuse_forgotten(struct campaign *m)
         "would get a second copy. Send to new readers under a new name");
 }
 
+static const char *tenant_of(const struct cli *c) { return cli_has(c, CLI_TENANT) ? c->values[CLI_TENANT] : "default"; }
+
+static int check_state(const struct campaign *m, json_t *summary)
+{
+    json_t *found = cli_campaigns_named(&m->api, m->c->args[0], tenant_of(m->c));
+    const json_t *own = json_array_get(found, 0), *stop = json_object_get(own, "suspension");
+    struct pr_buf resume = {0};
+    int code = CLI_OK;
+    cli_campaign_command("resume", own, &resume);
+    if (strcmp(pr_tree_text(own, "state"), "cancelled") == 0) {
+        code = cli_fail(CLI_REFUSED,
+                        "nothing was sent, because this campaign is cancelled. To send to those who have "
+                        "no copy yet, first run `%s`",
+                        pr_buf_cstr(&resume));
+    } else if (stop != NULL) {
+        pr_tree_put(summary, "suspended", json_true());
+        cli_note("this campaign is suspended, so its mail waits in the queue; `%s` ends that", pr_buf_cstr(&resume));
+    }
+    pr_buf_fini(&resume);
+    json_decref(found);
+    return code;
+}
+
+/* Otherwise the campaign would seem to be sending for some minutes after its last delivery. */
+static void say_complete(const struct campaign *m)
+{
+    struct api quiet = m->api;
+    json_t *answer = NULL;
+    json_t *body = json_pack("{s:s, s:s, s:s, s:b}", "action", "complete", "campaign", m->c->args[0], "tenant",
+                             tenant_of(m->c), "new_name", true);
+    quiet.quiet = quiet.said_unconfirmed = true;
+    if (body != NULL)
+        (void)cli_api_one(&quiet, "POST", CLI_CAMPAIGNS, body, &answer);
+    json_decref(answer);
+    json_decref(body);
+}
+
 static int check_list(struct campaign *m, json_t *summary)
 {
     m->checked = tmpfile();
@@ -311,14 +355,20 @@ static int send_checked(struct campaign *m)
     m->posting.settled = on_sent;
     int code = cli_post_lines(&m->posting);
     show_progress(m, "", 1, 1);
+    if (code == CLI_OK && m->posting.url == NULL)
+        say_complete(m);
+    const char *rest = m->cancelled ? " before the cancellation, which deletes those that have not left"
+                                    : ". Run the command again to send the rest: nobody gets a second copy";
     return cli_fail(code, "%zu of %zu messages queued%s", m->queued, m->rows[CLI_READER_GOOD],
-                    code == CLI_OK ? "" : ". Run the command again to send the rest: nobody gets a second copy");
+                    code == CLI_OK ? "" : rest);
 }
 
 static int send_campaign(struct campaign *m)
 {
     json_t *summary = json_object();
-    int code = m->posting.url == NULL ? refuse_forgotten(m) : CLI_OK;
+    int code = m->posting.url == NULL ? check_state(m, summary) : CLI_OK;
+    if (code == CLI_OK && m->posting.url == NULL)
+        code = refuse_forgotten(m);
     if (code == CLI_OK)
         code = check_list(m, summary);
     bool checked = code == CLI_OK;
