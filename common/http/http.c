@@ -20,6 +20,7 @@
 #include "common/http/hangup.h"
 #include "common/http/route.h"
 #include "common/http/server.h"
+#include "common/sys/clock.h"
 #include "common/http/streams.h"
 #include "common/http/workers.h"
 #include "common/net/problems.h"
@@ -49,6 +50,7 @@ struct pr_http_request {
     size_t held; /* octets reserved by take_memory */
     size_t shared; /* octets of tenant_memory */
     uint64_t charged_us;
+    uint64_t id; /* 0 until it is asked for */
     unsigned away; /* see pr_http_away */
     bool paced; /* it runs on tenant_workers */
     bool started, stranger, too_large, no_memory, answered;
@@ -62,6 +64,13 @@ struct pr_slice pr_http_method(const struct pr_http_request *r)
 struct http_workers *pr_http_workers_of(const struct pr_http_request *r) { return r->workers; }
 
 uint64_t pr_http_charged_us(const struct pr_http_request *r) { return r->charged_us; }
+
+uint64_t pr_http_request_id(const struct pr_http_request *r)
+{
+    if (r->id == 0)
+        ((struct pr_http_request *)(uintptr_t)r)->id = pr_random_seed();
+    return r->id;
+}
 
 struct pr_slice pr_http_path(const struct pr_http_request *r)
 {

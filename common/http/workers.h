@@ -22,6 +22,8 @@ void pr_http_workers_away(struct http_workers *w, bool away);
 void pr_http_away(const struct pr_http_request *r, bool away);
 /* Adds an estimate of what other threads do for the request to its tenant's processor time. */
 void pr_http_charge(const struct pr_http_request *r, uint64_t cost_us);
+/* A random number that stays the same for the request. */
+uint64_t pr_http_request_id(const struct pr_http_request *r);
 /* Call it before the daemon stops. Returns when all jobs have run; jobs that had not started run with `late` set. NULL is a no-op. */
 void pr_http_workers_stop(struct http_workers *w);
 /* Call it after the daemon has stopped. */

@@ -20,6 +20,7 @@
 #include "common/base/json.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/audit/request.h"
 
 enum { PIECE_BYTES = BACKUP_PIECE_BYTES, IDLE_S = 600, LOOK_MS = 60 * 1000, ID_LEN = 16 };
 
@@ -107,7 +108,13 @@ static void make_audited(struct node *n, const struct pr_http_request *req, uint
     make(n, shard, applied, out);
     pr_buf_printf(&target, "shard %u", shard);
     if (out->status != 503)
-        sched_api_audit(n, req, "backup", pr_buf_slice(&target), PR_SLICE_LIT(""), out->status);
+        sched_api_audit_counted(n, req,
+                                (struct wire_audit){.status = out->status,
+                                                    .act = PR_SLICE_LIT("backup"),
+                                                    .form = AUDIT_LIST,
+                                                    .counts = {1, (const uint64_t[]){1}},
+                                                    .sample = pr_buf_slice(&target)},
+                                PR_SLICE_LIT(""));
     pr_buf_fini(&target);
 }
 

@@ -474,19 +474,3 @@ bool sched_api_waits(const struct pr_http_route *route)
 {
     return sched_operation_of(route)->role != API_OPEN;
 }
-
-void sched_api_audit(struct node *n, const struct pr_http_request *req, const char *act, struct pr_slice target,
-                     struct pr_slice reason, unsigned status)
-{
-    struct sched_api_caller c;
-    sched_api_caller(n, req, &c);
-    sched_audit_add(n->audit, c.tenant, pr_buf_slice(&c.who), act, target, reason, status);
-    sched_api_caller_fini(&c);
-}
-
-void sched_api_audit_list(void *data, const struct pr_http_request *req, struct pr_http_response *out)
-{
-    struct node *n = data;
-    (void)req;
-    sched_audit_write(n->audit, &out->body);
-}

@@ -67,6 +67,7 @@ struct node {
     struct pr_http *for_roles;        /* and for tenants, through an ingress that has a user of its own */
     struct admin_certificate *admin_certificate;
     struct audit *audit;
+    struct audit_keeper *_Atomic audit_keeper; /* scheduler/api/audit/keeper.h */
     struct overdue *overdue; /* scheduler/api/in_force.h */
     struct api_shares *shares;
     struct oidc *oidc; /* scheduler/api/oidc.h */

@@ -3,6 +3,7 @@
 #include "common/http/workers.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/audit/request.h"
 #include "scheduler/api/calls.h"
 #include "scheduler/api/gather.h"
 #include "scheduler/api/in_force.h"
@@ -78,6 +79,7 @@ static void write_headers(struct node *n, const struct pr_http_request *req, con
         pr_buf_printf(out, "Authorization: Bearer %s\r\n", own_token);
     if (revision != NULL && w->method.len == 0)
         pr_buf_printf(out, "If-Match: %s\r\n", revision);
+    pr_buf_printf(out, API_ACTION_HEADER ": %llx\r\n", (unsigned long long)sched_api_action_of(n, req));
     if (!sched_api_wants_confirmation(req))
         pr_buf_str(out, PR_HTTP_CONFIRM ": no\r\n");
     pr_buf_printf(out, PR_HTTP_FOR_NODE ": %.*s\r\n%s", PR_SLICE_ARG(w->node), w->last ? PASSED_ON ": 1\r\n" : "");

@@ -155,6 +155,7 @@ static const struct {
     {sched_pass_notes, ZERO_FIRST, true},
     {sched_pass_replies, ZERO_LAST, true},
     {sched_pass_suppressions, ZERO_LAST, false},
+    {sched_pass_audit, ZERO_LAST, false},
     {ask_for_purge, ZERO_LAST, false},
     {report, ZERO_FIRST | ZERO_LAST, false},
 };

@@ -75,6 +75,7 @@ PR_MUST_USE int sched_pass_events(struct pass *p);
 PR_MUST_USE int sched_pass_notes(struct pass *p);
 PR_MUST_USE int sched_pass_replies(struct pass *p);
 PR_MUST_USE int sched_pass_suppressions(struct pass *p);
+PR_MUST_USE int sched_pass_audit(struct pass *p);
 
 /* pass_content.c. PR_EAGAIN: the message has needed a retired dictionary; some chunk still needs one. */
 PR_MUST_USE int sched_pass_repack(struct pass *p, const struct qread_msg *m);

@@ -148,6 +148,8 @@ static int apply_row(struct replay *r, struct journal_row row)
         if (x.type == JOURNAL_LOSS) {
             r->loss = x.loss;
             go_on(r, row.time_ms);
+        } else if (r->fsm != NULL && x.type == JOURNAL_COMMAND && sched_journal_is_audit(x.bytes)) {
+            PR_TRY(pr_fsm_replay(r->fsm, x.bytes));
         } else if (r->undo_ms != 0 && row.time_ms > r->undo_ms) {
             PR_TRY(undo(r, &x, row.time_ms));
         } else if (x.type != JOURNAL_COMMAND && !r->only_gaps) {

@@ -88,3 +88,16 @@ int sched_undo_filter(struct stage *state, struct pr_slice entry, bool keeps_add
     pr_arena_fini(&arena);
     return rc;
 }
+
+bool sched_journal_is_audit(struct pr_slice entry)
+{
+    struct pr_arena arena = {0};
+    struct cmd_reader reader;
+    struct cmd c = {0};
+    struct pr_row row;
+    bool found;
+    const bool is = pr_cmd_reader_init(&reader, entry) == 0 && pr_cmd_reader_next(&reader, &arena, &c, &found) == 0 &&
+                    pr_row_of_command(&c, &arena, &row) && row.kind == ROW_AUDIT;
+    pr_arena_fini(&arena);
+    return is;
+}

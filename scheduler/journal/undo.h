@@ -12,5 +12,7 @@
  * With keeps_additions, all new and changed customers are kept too. */
 PR_MUST_USE int sched_undo_filter(struct stage *state, struct pr_slice entry, bool keeps_additions,
                                   struct pr_map *tenants, struct cmd_batch *out);
+/* Such an entry is always kept, and is not counted as a change. */
+bool sched_journal_is_audit(struct pr_slice entry);
 
 #endif

@@ -43,8 +43,12 @@ static void audit(struct join_visit *v, const struct pr_join_request *r, const c
         pr_buf_printf(&who, "%s with the token %016" PRIx64, v->peer, pr_join_id(v->hash.bytes));
     pr_buf_printf(&target, "%s as ", r->node);
     pr_join_roles_print(pr_join_request_roles(r), &target);
-    sched_audit_add(v->node->audit, PR_SLICE_LIT(""), pr_buf_slice(&who), "join", pr_buf_slice(&target),
-                    pr_slice_str(why), status);
+    const struct wire_audit part = {.status = status,
+                                    .who = pr_buf_slice(&who),
+                                    .act = PR_SLICE_LIT("join"),
+                                    .target = pr_buf_slice(&target),
+                                    .reason = pr_slice_str(why)};
+    sched_audit_add(v->node->audit, 0, part);
     pr_buf_fini(&who);
     pr_buf_fini(&target);
 }

@@ -74,9 +74,13 @@ static void audit_stranger(struct visit *v)
 {
     struct join_server *s = v->server;
     uint64_t now = pr_clock_now().mono.ms, last = s->audited_ms;
+    const struct wire_audit part = {.status = 403,
+                                    .tenant = PR_SLICE_LIT(AUDIT_OF_STRANGERS),
+                                    .who = pr_slice_str(v->peer),
+                                    .act = PR_SLICE_LIT("join"),
+                                    .reason = pr_slice_str(sched_access_token_refusal(NULL, 0, 0))};
     if (now - last >= AUDIT_EVERY_MS && atomic_compare_exchange_strong(&s->audited_ms, &last, now))
-        sched_audit_add(s->node->audit, PR_SLICE_LIT(""), pr_slice_str(v->peer), "join", pr_slice(NULL, 0),
-                        pr_slice_str(sched_access_token_refusal(NULL, 0, 0)), 403);
+        sched_audit_add(s->node->audit, 0, part);
 }
 
 static void *serve(void *data)

@@ -21,6 +21,7 @@
 #include "common/sys/clock.h"
 #include "common/daemon/logfd.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/audit/keeper.h"
 #include "scheduler/api/in_force.h"
 #include "scheduler/api/oidc.h"
 #include "scheduler/api/shares.h"
@@ -174,6 +175,7 @@ static void tend_jobs(struct node *n)
     sched_events_retain(sched_node_events(n), n->config);
     sched_webhooks_tend(n->webhooks, n->config);
     sched_notifier_tend(n);
+    sched_audit_keeper_tend(n);
     n->jobs_run = n->serving;
 }
 
@@ -328,6 +330,7 @@ static void release(struct node *n)
     pr_http_stop(n->dashboard);
     pr_http_stop(n->http);
     sched_admin_certificate_free(n->admin_certificate);
+    sched_audit_keeper_stop(n->audit_keeper);
     sched_consumers_stop(n->consumers);
     sched_webhooks_stop(n->webhooks);
     sched_backups_stop(n->backups);

@@ -16,6 +16,8 @@
 #define PR_HTTP_FOR_NODE "X-Postrider-For"
 /* With ?node=: how long the node in between waits for the answer. */
 #define PR_HTTP_WAIT_MS "X-Postrider-Wait-Ms"
+/* Requests with the same value are steps of one action, and so one line of the audit log. */
+#define PR_HTTP_ACTION "Postrider-Action"
 
 struct pr_http_pending {
     struct pr_http_call call;

@@ -6,12 +6,13 @@
 #include "common/base/controls/controls.h"
 #include "common/conf/member_admin.h"
 #include "common/join/admin_psk.h"
+#include "common/sys/clock.h"
 
 enum { DEFAULT_TIMEOUT_MS = 30000, PEEK_MS = 5000 };
 
 int cli_api_init(struct api *a, const struct cli *c)
 {
-    *a = (struct api){.timeout_ms = c->timeout_ms != 0 ? c->timeout_ms : DEFAULT_TIMEOUT_MS};
+    *a = (struct api){.timeout_ms = c->timeout_ms != 0 ? c->timeout_ms : DEFAULT_TIMEOUT_MS, .action = pr_random_seed()};
     int code = cli_load_config(c, true, &a->config);
     struct pr_config *conf = a->config;
     if (code == CLI_OK && conf->cluster.n_nodes == 0)

@@ -40,6 +40,8 @@ static void start(struct cli_question *q, const struct api *a, const struct cli_
         pr_buf_printf(&q->headers, PR_HTTP_WAIT_MS ": %llu\r\n", (unsigned long long)timeout_ms);
     if (v2 && a->config->cluster.n_nodes > 1) /* the node's own work, and then that of the others */
         timeout_ms *= 2;
+    if (a->action != 0)
+        pr_buf_printf(&q->headers, PR_HTTP_ACTION ": %llx\r\n", (unsigned long long)a->action);
     if (a->unconfirmed)
         pr_buf_str(&q->headers, PR_HTTP_CONFIRM ": no\r\n");
     const struct pr_admin_tls tls = cli_http_authorize(node->at, a->config, &q->headers);

@@ -1,6 +1,4 @@
 /* change.c - POST, PUT and PATCH: looks objects up for request.h, makes keys and secrets, and commits all as one. */
-#include <stdio.h>
-
 #include "common/base/base64.h"
 #include "common/base/json.h"
 #include "common/customers/claim.h"
@@ -8,6 +6,7 @@
 #include "common/customers/plan.h"
 #include "common/http/workers.h"
 #include "common/sys/clock.h"
+#include "scheduler/api/audit/request.h"
 #include "scheduler/api/customers/life.h"
 #include "scheduler/api/customers/ownership.h"
 #include "scheduler/api/customers/reply.h"
@@ -249,19 +248,26 @@ static void answer(struct change *x, struct pr_http_response *out)
     sched_customer_set_tag(&q->items->after, out);
 }
 
-static void audit(struct change *x, const struct pr_http_request *req, const struct request_item *item, unsigned status)
+static struct audit_object audited(struct change *x, const struct request_item *item)
 {
     const struct customer_name *n = &item->named;
     const struct cust_object named = {
         .kind = n->kind, .name = n->name, .tenant = n->tenant, .as_credential.label = n->label};
     const char *title = sched_customer_title(item->stored ? &item->before : &named, &x->q.arena);
-    char act[32];
     bool adds = x->q.method == REQUEST_POST || (x->q.method == REQUEST_PUT && !item->stored);
-    (void)snprintf(act, sizeof act, "%s_%s", pr_cust_kind_names[n->kind],
-                   adds               ? "add"
-                   : item->new_secret ? "new_secret"
-                                      : "set");
-    sched_api_audit(x->call.node, req, act, pr_slice_str(title), x->q.reason, status);
+    const char *verb = adds ? "add" : item->new_secret ? "new_secret" : "set";
+    return (struct audit_object){pr_arena_printf(&x->q.arena, "%s_%s", pr_cust_kind_names[n->kind], verb), title};
+}
+
+static void audit(struct change *x, const struct pr_http_request *req, bool done, unsigned status)
+{
+    struct customer_request *q = &x->q;
+    struct audit_object *objects = pr_arena_alloc(&q->arena, (q->n + 1) * sizeof *objects);
+    size_t n = 0;
+    for (size_t i = 0; i < (done ? q->n : 1); i++)
+        if (!done || q->items[i].action != REQUEST_KEEP)
+            objects[n++] = audited(x, &q->items[i]);
+    sched_api_audit_objects(x->call.node, req, objects, n, q->reason, status);
 }
 
 static void carry_out(struct change *x, const struct pr_http_request *req, struct pr_http_response *out)
@@ -276,9 +282,8 @@ static void carry_out(struct change *x, const struct pr_http_request *req, struc
         sched_request_write_plan(q, &out->body);
     else
         answer(x, out);
-    for (size_t i = 0; !q->dry_run && i < (done ? q->n : 1); i++)
-        if (!done || q->items[i].action != REQUEST_KEEP)
-            audit(x, req, &q->items[i], out->status);
+    if (!q->dry_run)
+        audit(x, req, done, out->status);
     if (done && !q->dry_run)
         (void)sched_api_await_in_force(x->call.node, req, (struct committed_change){.kinds = CHANGE_CUSTOMERS});
 }

@@ -2,8 +2,6 @@
  *
  * A tenant with more objects than one commit takes goes in several: its credentials first, and itself last, with its
  * tombstone (scheduler/removal/README.md). */
-#include <stdio.h>
-
 #include "common/base/assert.h"
 #include "common/base/json.h"
 #include "common/base/scan.h"
@@ -12,6 +10,7 @@
 #include "common/customers/claim.h"
 #include "common/http/workers.h"
 #include "common/mail/heard.h"
+#include "scheduler/api/audit/request.h"
 #include "scheduler/api/customers/life.h"
 #include "scheduler/api/customers/names.h"
 #include "scheduler/api/customers/reply.h"
@@ -219,12 +218,24 @@ static void write_plan(struct deletion *d, struct pr_buf *out)
     pr_json(out, J_CLOSE_OBJECT, J_END_LINE);
 }
 
-static void audit(struct deletion *d, const struct pr_http_request *req, enum cust_kind kind, struct pr_slice title,
-                  unsigned status)
+static struct audit_object audited(struct deletion *d, enum cust_kind kind, const char *title)
 {
-    char act[32];
-    (void)snprintf(act, sizeof act, "%s_delete", pr_cust_kind_names[kind]);
-    sched_api_audit(d->call.node, req, act, title, pr_slice_str(pr_http_query(req, "reason")), status);
+    return (struct audit_object){pr_arena_printf(&d->call.arena, "%s_delete", pr_cust_kind_names[kind]), title};
+}
+
+/* Only for an object that was found: any other text may be a secret, given in place of its ID. A tenant comes last in
+ * the changes, and first here. */
+static void audit(struct deletion *d, const struct pr_http_request *req, bool done, unsigned status)
+{
+    struct audit_object *objects = pr_arena_alloc(&d->call.arena, (d->n + 1) * sizeof *objects);
+    size_t n = 0;
+    for (size_t i = d->n; done && i-- > 0;) {
+        const struct cust_object *o = &d->changes[i].object;
+        objects[n++] = audited(d, o->kind, sched_customer_title(o, &d->call.arena));
+    }
+    if (!done && d->n > 0)
+        objects[n++] = audited(d, d->call.kind, pr_arena_cstr(&d->call.arena, d->call.name));
+    sched_api_audit_objects(d->call.node, req, objects, n, pr_slice_str(pr_http_query(req, "reason")), status);
 }
 
 void sched_api_customers_delete(void *data, const struct pr_http_request *req, struct pr_http_response *out)
@@ -241,13 +252,8 @@ void sched_api_customers_delete(void *data, const struct pr_http_request *req, s
         write_plan(&d, &out->body);
     else
         out->status = 204;
-    for (size_t i = 0; done && !d.dry_run && i < d.n; i++) {
-        const struct cust_object *o = &d.changes[i].object;
-        audit(&d, req, o->kind, pr_slice_str(sched_customer_title(o, &d.call.arena)), out->status);
-    }
-    /* Only for an object that was found: any other text may be a secret, given in place of its ID. */
-    if (!done && !d.dry_run && d.n > 0)
-        audit(&d, req, d.call.kind, d.call.name, out->status);
+    if (!d.dry_run)
+        audit(&d, req, done, out->status);
     if (done && !d.dry_run)
         (void)sched_api_await_in_force(d.call.node, req, (struct committed_change){.kinds = CHANGE_CUSTOMERS});
     sched_customer_call_fini(&d.call);

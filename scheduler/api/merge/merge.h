@@ -34,9 +34,13 @@ void sched_merge_take(json_t *into, const json_t *part, const char *members);
 
 /* rules.c */
 extern const struct merge sched_merge_counts, sched_merge_actions, sched_merge_change, sched_merge_nodes,
-    sched_merge_flow, sched_merge_messages, sched_merge_trace, sched_merge_history, sched_merge_events,
-    sched_merge_suspensions, sched_merge_overrides, sched_merge_silences, sched_merge_rates, sched_merge_tls_reports,
-    sched_merge_notes, sched_merge_audit, sched_merge_consumers;
+    sched_merge_messages, sched_merge_trace, sched_merge_history, sched_merge_events, sched_merge_suspensions,
+    sched_merge_overrides, sched_merge_silences, sched_merge_rates, sched_merge_tls_reports, sched_merge_notes,
+    sched_merge_consumers;
+/* audit_lines.c */
+extern const struct merge sched_merge_audit;
+/* flow.c */
+extern const struct merge sched_merge_flow;
 /* destinations.c */
 extern const struct merge sched_merge_destination, sched_merge_destinations, sched_merge_shape, sched_merge_sources;
 /* cluster.c */

@@ -15,7 +15,6 @@ const struct merge sched_merge_overrides = {.rows = "overrides", .key = SUSPENDE
 const struct merge sched_merge_silences = {.rows = "silences", .order = "destination about name"};
 const struct merge sched_merge_tls_reports = {.rows = "reports", .order = "day domain"};
 const struct merge sched_merge_notes = {.rows = "notes", .order = "key"};
-const struct merge sched_merge_audit = {.rows = "audit", .order = "-at_ms"};
 
 static void cut_sample(json_t *whole) { pr_tree_cut(json_object_get(whole, "sample"), 5); }
 
@@ -65,33 +64,26 @@ const struct merge sched_merge_change = {.sum = "shards changed",
                                          .more = prefer_previous_limits,
                                          .finish = finish_change};
 
-/* The samples of all nodes end now, but begin when each was started. */
-static void add_flow(json_t *into, const json_t *part)
-{
-    static const struct merge rates = {.sum = "accepted delivered deferred failed"};
-    json_t *ours = json_object_get(into, "samples"), *theirs = json_object_get(part, "samples"), *count;
-    size_t k;
-    sched_merge_into(&rates, json_object_get(into, "rates"), json_object_get(part, "rates"));
-    for (size_t ago = 1; ago <= json_array_size(theirs); ago++) {
-        json_t *sample = json_array_get(theirs, json_array_size(theirs) - ago);
-        if (ago > json_array_size(ours))
-            (void)json_array_insert(ours, 0, sample);
-        else
-            json_array_foreach (json_array_get(ours, json_array_size(ours) - ago), k, count)
-                (void)json_integer_set(count,
-                                       json_integer_value(count) + json_integer_value(json_array_get(sample, k)));
-    }
-}
-
-const struct merge sched_merge_flow = {.most = "now_ms", .more = add_flow};
-
 static void prefer_leader(json_t *into, const json_t *part)
 {
     if (pr_tree_flag(part, "leads"))
         sched_merge_take(into, part, "node leads since_ms");
 }
 
-const struct merge sched_merge_trace = {.any = "begins", .more = prefer_leader, .rows = "events", .order = "at_ms"};
+/* Only the leader of its shard can tell whether a message still waits, unless its end is remembered. */
+static void finish_trace(json_t *whole)
+{
+    const json_t *events = json_object_get(whole, "events");
+    const bool lacks = json_array_size(json_object_get(whole, "missing_shards")) > 0;
+    bool gone = false;
+    for (size_t i = 0; i < json_array_size(events); i++)
+        gone = gone || strcmp(pr_tree_text(json_array_get(events, i), "event"), "gone") == 0;
+    const bool led = pr_tree_flag(whole, "leads") && json_array_size(events) > 0;
+    pr_tree_put(whole, "unknown", json_boolean(lacks && !gone && !led));
+}
+
+const struct merge sched_merge_trace = {
+    .any = "begins", .more = prefer_leader, .rows = "events", .order = "at_ms", .finish = finish_trace};
 
 static double share_used(const json_t *rate)
 {

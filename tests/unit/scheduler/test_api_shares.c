@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 
+#include "scheduler/api/audit/retention.h"
 #include "scheduler/api/shares.h"
 #include "scheduler/domains/key_maker.h"
 
@@ -10,24 +11,42 @@
 
 #define S PR_SLICE_LIT
 
+static void add(struct audit *a, struct pr_slice tenant)
+{
+    sched_audit_add(a, 0, (struct wire_audit){.tenant = tenant, .act = S("suppress")});
+}
+
 static void test_audit(void **state)
 {
     struct audit *a = sched_audit_new(NULL);
-    struct pr_buf list = {0};
-    size_t n = 0;
+    struct pr_arena arena = {0};
+    struct wire_audit *parts;
     (void)state;
-    sched_audit_add(a, S(""), S("operator"), "suspend", S("x"), S(""), 200);
-    sched_audit_add(a, S("calm"), S("calm"), "suppress", S("x"), S(""), 200);
+    add(a, S(""));
+    add(a, S("calm"));
     for (unsigned i = 0; i < 3 * AUDIT_OF_TENANTS_MAX; i++)
-        sched_audit_add(a, pr_slice(&"abc"[i % 3], 1), S("loop"), "suppress", S("x"), S(""), 200);
-    sched_audit_write(a, &list);
-    for (size_t i = 1; i < list.len; i++)
-        n += list.ptr[i] == '{';
-    assert_int_equal(n, AUDIT_OF_TENANTS_MAX + 1);
-    assert_non_null(strstr(pr_buf_cstr(&list), "operator"));
-    assert_non_null(strstr(pr_buf_cstr(&list), "calm"));
-    pr_buf_fini(&list);
+        add(a, pr_slice(&"abc"[i % 3], 1));
+    assert_int_equal(sched_audit_waiting(a, false, &arena, &parts), AUDIT_OF_TENANTS_MAX + 1);
+    assert_true(parts[0].tenant.len == 0 && pr_slice_eq(parts[1].tenant, S("calm")));
+    pr_arena_fini(&arena);
     sched_audit_free(a);
+}
+
+/* Each line has two parts, and the loop has one part too many. */
+static void test_stored_audit(void **state)
+{
+    enum { N = AUDIT_STORED_MAX + 3 };
+    struct pr_arena arena = {0};
+    struct pr_row *rows = pr_arena_zalloc(&arena, N * sizeof *rows), *gone;
+    (void)state;
+    for (size_t i = 0; i < N; i++) {
+        rows[i].name = pr_arena_format(&arena, "%zu", i);
+        rows[i].audit.line = i / 2;
+        rows[i].audit.tenant = pr_slice_str(i < 2 ? "" : i < 4 ? "calm" : "loop");
+    }
+    assert_int_equal(sched_audit_excess(&(struct audit_rows){rows, N, N}, &arena, &gone), 2);
+    assert_true(gone[0].gone && pr_slice_eq(gone[0].name, S("4")) && pr_slice_eq(gone[1].name, S("5")));
+    pr_arena_fini(&arena);
 }
 
 /* A closed key maker counts the requests, but generates nothing. */
@@ -63,6 +82,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_audit),
+        cmocka_unit_test(test_stored_audit),
         cmocka_unit_test(test_keys),
         cmocka_unit_test(test_retries_follow_the_schedule),
     };

@@ -130,8 +130,12 @@ static void test_destination(void **state)
 static void test_lists(void **state)
 {
     (void)state;
-    expect(&sched_merge_flow, "{'samples':[[1,2],[3,4],[5,6]],'rates':{'failed':0.5}}",
-           "{'samples':[[10,20]],'rates':{'failed':1.0}}", "{'samples':[[1,2],[3,4],[15,26]],'rates':{'failed':1.5}}");
+    expect(&sched_merge_flow, "{'samples':[[1,2],[3,4],[5,6]],'shards':[[2,2],[1,2],[1,2]],'rates':{'failed':0.5}}",
+           "{'samples':[[10,20]],'shards':[[1,2]],'rates':{'failed':1.0}}",
+           "{'samples':[[1,2],[3,4],[15,26]],'rates':{'failed':1.5},'whole':false,'incomplete':[1]}");
+    expect(&sched_merge_flow, "{'samples':[[1]],'shards':[[1,3]]}",
+           "{'samples':[[2]],'shards':[[1,3]],'replicas':{'samples':[[7]],'shards':[[3,3]]}}",
+           "{'samples':[[7]],'whole':true,'incomplete':[]}");
     expect(&sched_merge_rates, "{'rates':[{'used':5,'burst':100}]}", "{'rates':[{'used':1,'burst':2}]}",
            "{'rates':[{'used':1,'burst':2},{'used':5,'burst':100}]}");
     expect(&sched_merge_consumers, "{'consumers':[{'name':'a','state':'elsewhere'},{'name':'b','state':'elsewhere'}]}",
