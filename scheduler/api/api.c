@@ -1,4 +1,5 @@
 /* Collects the state of this node's queue for metrics, status and flow. The routes are in operations/table.inc. */
+#include "scheduler/api/log/log_parts.h"
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/api/api.h"
 
@@ -340,11 +341,15 @@ void sched_node_sample_flow(struct node *n)
         sched_shard_view(n->replicas.of[i], &v);
         readings[i] = (struct traffic_reading){
             .leads = sched_api_holds(n, i),
+            .current = !sched_log_is_behind(n, i) && (sched_api_holds(n, i) || sched_api_can_read(n, i)),
             .sums = {v.counters.enqueued, v.counters.delivered, v.counters.deferred,
                      v.counters.failed + v.counters.expired},
             .messages = v.counters.messages,
         };
     }
+    const struct pr_bits retired = sched_api_retired(n);
+    for (uint32_t i = 0; i < n->replicas.end; i++)
+        readings[i].exists = !pr_bits_has(&retired, i);
     if (++n->commit_age >= TRAFFIC_STEP_S) {
         n->commit_age = 0;
         atomic_store(&n->commit_us, pr_metric_quantile(n->metrics, SM_RAFT_COMMIT_DURATION, 0.99, n->commits_seen));

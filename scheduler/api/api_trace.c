@@ -22,6 +22,8 @@ enum { BATCH = 500, SHOWN_RCPTS = 20, SHOWN_GROUPS = 16, KEEPALIVE_MS = 10000 };
 struct about {
     struct pr_arena arena;
     bool known, queued;
+    bool suppressed; /* some recipient was; `end` is then how the message ended */
+    enum sched_history_end end;
     struct mail_envelope envelope;
     struct pr_slice message_id;
     struct mail_group groups[SHOWN_GROUPS];
@@ -34,6 +36,7 @@ static void learn(struct about *a, const struct history_event *e)
         a->message_id = pr_arena_dup(&a->arena, e->text[3]);
     }
     a->queued = a->queued || e->kind == HISTORY_QUEUED;
+    a->suppressed = a->suppressed || (e->kind == HISTORY_REPLY && sched_history_reply_end(e) == HISTORY_SUPPRESSED);
     if ((e->kind == HISTORY_RECEIVED || e->kind == HISTORY_GROUP) && e->text[1].len > 0 &&
         e->group < PR_ARRAY_LEN(a->groups) &&
         pr_wire_group_decode(pr_arena_dup(&a->arena, e->text[1]), &a->arena, &a->groups[e->group]) != 0)
@@ -49,6 +52,8 @@ static void about_find(struct about *a, struct history *h, uint64_t msg_id)
     sched_history_of(h, msg_id, &events, &since);
     for (struct pr_slice in = pr_buf_slice(&events); sched_history_next(&in, &e);)
         learn(a, &e);
+    pr_buf_clear(&events);
+    a->suppressed = a->suppressed && sched_history_end(h, msg_id, &a->end, &events);
     pr_buf_fini(&events);
 }
 
@@ -78,7 +83,10 @@ static void put_received(struct pr_buf *b, const struct about *a, const struct h
 
 static void put_reply(struct pr_buf *b, const struct about *a, const struct history_event *e)
 {
-    pr_json(b, J_STR("outcome", e->expired ? "expired" : pr_mail_outcome_names[e->outcome]), J_UINT("code", e->code),
+    const enum sched_history_end end = sched_history_reply_end(e);
+    const bool unsent = end == HISTORY_SUPPRESSED || end == HISTORY_DELETED;
+    const char *outcome = unsent || end == HISTORY_EXPIRED ? sched_history_end_names[end] : pr_mail_outcome_names[e->outcome];
+    pr_json(b, J_STR("outcome", outcome), J_UINT("code", unsent ? 0 : e->code),
             J_SLICE_IF("enhanced", e->text[1]), J_SLICE_IF("text", e->text[0]), J_SLICE_IF("remote", e->text[2]),
             J_IF(a->known, J_SLICE("sender", a->envelope.sender)));
     put_recipients(b, a, e->group, e->first, e->n);
@@ -120,7 +128,7 @@ static void put_event(struct pr_buf *b, uint32_t shard, const struct about *a, c
             pr_json(b, J_SLICE_IF("by", e->text[0]), J_SLICE_IF("reason", e->text[1]));
         break;
     case HISTORY_GONE:
-        pr_json(b, J_STR("how", sched_history_end_names[e->code % HISTORY_END_NR]));
+        pr_json(b, J_STR("how", sched_history_end_names[a->suppressed ? a->end : e->code % HISTORY_END_NR]));
         break;
     case HISTORY_GROUP:
     case HISTORY_QUEUED:
@@ -314,8 +322,8 @@ void sched_api_trace(void *data, const struct pr_http_request *req, struct pr_ht
     pr_buf_fini(&events);
 }
 
-/* Writes "queued", or how the message ended, with the last host's reply. Writes neither if the shard has moved, because
- * another node knows it then. */
+/* Writes "queued", or how the message ended, with the last host's reply. It is "unknown" if the shard has moved, because
+ * only its later leaders can tell. */
 static void put_state(struct node *n, const struct found *f, struct pr_slice events, struct pr_buf *b)
 {
     struct history *h = sched_shard_history(n->replicas.of[f->shard]);
@@ -332,6 +340,8 @@ static void put_state(struct node *n, const struct found *f, struct pr_slice eve
     } else if (sched_api_holds(n, f->shard) &&
                pr_qread_message(sched_shard_stage(n->replicas.of[f->shard]), f->msg_id, &arena, &msg) == 0) {
         pr_json(b, J_STR("state", "queued"));
+    } else {
+        pr_json(b, J_STR("state", "unknown"));
     }
     pr_arena_fini(&arena);
     pr_buf_fini(&text);

@@ -4,6 +4,7 @@
 #include "common/base/json.h"
 #include "common/delivery/replies/treatment.h"
 #include "common/mail/sender_data.h"
+#include "common/mail/suppression.h"
 #include "common/wire/messages.h"
 #include "scheduler/events/event_traits.h"
 
@@ -137,10 +138,13 @@ void sched_event_json(const struct pr_replies *rules, uint32_t shard, const stru
     put_message(shard, e, out);
     struct pr_slice filter = sched_event_content_filter(e), provider = sched_event_provider(rules, e);
     pr_json(out, J_SLICE_IF("filter", filter), J_SLICE_IF("provider", provider));
+    enum mail_cause cause = e->kind == MAIL_EVENT_SUPPRESSED ? e->cause
+                            : e->kind == MAIL_EVENT_DELETED  ? pr_mail_cause_of_text(e->reason)
+                                                             : MAIL_CAUSE_NR;
     pr_json(out, NUMBER_IF("attempt", e->attempt), NUMBER_IF("code", e->code), J_SLICE_IF("enhanced", e->enhanced),
             J_SLICE_IF("reply", e->diagnostic), J_SLICE_IF("remote", e->remote), J_SLICE_IF("source", e->source),
             J_SLICE_IF("local", e->local), J_SLICE_IF("tls", e->tls), J_IF(failure != PR_FAILURE_NONE, J_STR("failure", pr_failure_names[failure])),
-            J_IF(e->kind == MAIL_EVENT_SUPPRESSED, J_STR("cause", pr_mail_cause_names[e->cause])),
+            J_IF(cause != MAIL_CAUSE_NR, J_STR("cause", pr_mail_cause_names[cause])),
             J_SLICE_IF(e->kind == MAIL_EVENT_BOUNCED_LATER ? "reported_recipient" : "reason", e->reason));
     put_time(out, "until", e->until_ms);
     pr_json(out, J_CLOSE_OBJECT);

@@ -5,12 +5,14 @@
 #include "common/base/alloc.h"
 #include "common/conf/suppression.h"
 #include "common/net/problems.h"
+#include "common/sys/clock.h"
 #include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/events/position.h"
 #include "scheduler/events/webhooks/led_shards.h"
 #include "scheduler/shard/reports/shard_list.h"
 #include "scheduler/shard/shard_damage.h"
+#include "scheduler/storage/queue/rows.h"
 #include "scheduler/storage/queue/stats_rows.h"
 
 enum { STEPS = 32, PROBLEM_MS = 15 * 60 * 1000 };
@@ -132,6 +134,47 @@ static void tell_bounds(const struct event_node *n, const struct pr_config *c, u
     sched_shard_room_for_events(s, most, unread.offset);
 }
 
+/* The row has the number of the first event that stays, and the wall time after the last one that goes. */
+static void drop_before(struct replicas *shards, uint32_t shard, const struct event_mark *first)
+{
+    const struct shard_log log = sched_shard_log(shards, shard);
+    struct pr_arena arena = {0};
+    struct pr_buf value = {0};
+    struct event_head head;
+    struct event_mark last;
+    if (pr_events_head(log.stage, &head) == 0 &&
+        pr_events_mark(log.stage, EVENT_BY_NUMBER, pr_events_until(&head, first->number) - 1, &last) == 0) {
+        pr_buf_le64(&value, first->number);
+        pr_buf_le64(&value, last.time_ms + (uint64_t)log.ahead_ms + 1);
+        const struct pr_row row = {ROW_EVENTS_GONE, .bytes = pr_arena_take(&arena, &value)};
+        const struct cmd note = pr_row_command(&row, &arena);
+        (void)!sched_events_write(shards->of[shard], &note, 0);
+    }
+    const struct cmd drop = {.type = CMD_EVENTS, .events = {CMD_EVENTS_DROP, first->number, first->offset}};
+    (void)!sched_events_write(shards->of[shard], &drop, 0); /* or in a second */
+    pr_arena_fini(&arena);
+}
+
+/* Without a row for the last drop, only the oldest event that is left gives a bound. */
+int sched_events_dropped_until(struct shard_log log, const struct event_head *head, uint64_t *ret_ms)
+{
+    struct pr_arena arena = {0};
+    struct pr_row row = {.kind = ROW_EVENTS_GONE};
+    struct event_mark oldest;
+    uint64_t first = 0;
+    *ret_ms = 0;
+    if (head->dropped == 0 && pr_events_between(head, 1, head->first) == 0)
+        return 0;
+    const bool noted = pr_row_read(log.stage, &row, &arena) == 0 && pr_get_le64(&row.bytes, &first) == 0 &&
+                       pr_get_le64(&row.bytes, ret_ms) == 0 && pr_events_from(head, first) >= head->first;
+    pr_arena_fini(&arena);
+    if (noted)
+        return 0;
+    PR_TRY(pr_events_mark(log.stage, EVENT_BY_NUMBER, head->first, &oldest));
+    *ret_ms = oldest.time_ms != 0 ? oldest.time_ms + (uint64_t)log.ahead_ms : pr_clock_now().wall.ms;
+    return 0;
+}
+
 static void retain(const struct event_node *n, const struct pr_config *c)
 {
     struct replicas *shards = n->shards;
@@ -145,8 +188,7 @@ static void retain(const struct event_node *n, const struct pr_config *c)
         if (!sched_shard_leads(shards->of[i]) || pr_events_head(sched_shard_stage(shards->of[i]), &head) != 0 || head.first == head.next ||
             by_age(n, c, i, &head, &first) != 0 || by_size(n, c, i, &head, &first) != 0 || first.number <= head.first)
             continue;
-        const struct cmd drop = {.type = CMD_EVENTS, .events = {CMD_EVENTS_DROP, first.number, first.offset}};
-        (void)!sched_events_write(shards->of[i], &drop, 0); /* or in a second */
+        drop_before(shards, i, &first);
     }
 }
 
@@ -175,6 +217,5 @@ void sched_events_yield(struct event_node node, const struct pr_config *c, uint3
             PR_S("hint", why));
     report_unread(&node, slowest_reader(&node, c, shard), shard, &head, first.number, why);
     report_unread(&node, (struct slowest){sched_webhooks_needed(&node, shard), "webhooks"}, shard, &head, first.number, why);
-    const struct cmd drop = {.type = CMD_EVENTS, .events = {CMD_EVENTS_DROP, first.number, first.offset}};
-    (void)!sched_events_write(node.shards->of[shard], &drop, 0);
+    drop_before(node.shards, shard, &first);
 }

@@ -12,8 +12,10 @@
 #include "common/base/assert.h"
 #include "common/base/bits.h"
 #include "common/mail/smtp/classify.h"
+#include "common/mail/suppression.h"
 #include "common/sys/clock.h"
 #include "scheduler/state/last_replies.h"
+#include "scheduler/storage/queue/command.h"
 
 enum { BYTES_MIN = 64 * 1024, BUCKETS = 1 << 15, PAD = 255, ERASED = 254, ALIGN = 8 };
 enum { BLOCK_BYTES = 16 * 1024, OWNER_BITS = 8 * sizeof(struct pr_bits), STEPS_MAX = 16384 /* under the lock */ };
@@ -23,7 +25,8 @@ const char *const sched_history_kind_names[HISTORY_KIND_NR] = {"received", "grou
                                                                "waiting"};
 const char *const sched_history_act_names[HISTORY_ACT_NR] = {"retry",  "hold",     "release", "delete",
                                                              "bounce", "redirect", "requeue"};
-const char *const sched_history_end_names[HISTORY_END_NR] = {"delivered", "bounced", "expired", "deleted"};
+const char *const sched_history_end_names[HISTORY_END_NR] = {"delivered", "suppressed", "bounced", "expired",
+                                                             "deleted"};
 
 struct record {
     uint16_t size;
@@ -334,7 +337,7 @@ static void describe(const struct history_event *e, struct pr_buf *out)
     /* Deliverers do not send the text of a success. */
     struct pr_slice text = e->text[0].len > 0 ? e->text[0] : e->text[1];
     size_t start = out->len;
-    if (e->code != 0 && !starts_with_code(text))
+    if (e->code > CMD_CODE_DROPPED && !starts_with_code(text))
         pr_buf_printf(out, "%u", (unsigned)e->code);
     if (out->len > start && text.len > 0)
         pr_buf_char(out, ' ');
@@ -343,23 +346,32 @@ static void describe(const struct history_event *e, struct pr_buf *out)
         pr_buf_printf(out, " (%.*s)", PR_SLICE_ARG(e->text[2]));
 }
 
+enum sched_history_end sched_history_reply_end(const struct history_event *reply)
+{
+    if (reply->outcome != MAIL_OUTCOME_PERM)
+        return reply->outcome == MAIL_OUTCOME_DELIVERED ? HISTORY_DELIVERED : HISTORY_END_NR;
+    if (reply->code == CMD_CODE_DROPPED)
+        return pr_mail_cause_of_text(reply->text[0]) != MAIL_CAUSE_NR ? HISTORY_SUPPRESSED : HISTORY_DELETED;
+    return reply->expired ? HISTORY_EXPIRED : HISTORY_BOUNCED;
+}
+
 /* A message with several groups has the worst of their ends: the later one in enum sched_history_end. */
 bool sched_history_end(struct history *h, uint64_t msg_id, enum sched_history_end *ret_how, struct pr_buf *out)
 {
     struct pr_buf events = {0};
     struct history_event e, worst = {0};
-    bool found = false;
+    bool found = false, suppressed = false;
     uint64_t since;
     sched_history_of(h, msg_id, &events, &since);
     for (struct pr_slice in = pr_buf_slice(&events); sched_history_next(&in, &e);) {
-        bool final = e.kind == HISTORY_REPLY && (e.outcome == MAIL_OUTCOME_DELIVERED || e.outcome == MAIL_OUTCOME_PERM);
-        if (!final && e.kind != HISTORY_GONE)
+        enum sched_history_end how = e.kind == HISTORY_GONE    ? (enum sched_history_end)e.code
+                                     : e.kind == HISTORY_REPLY ? sched_history_reply_end(&e)
+                                                               : HISTORY_END_NR;
+        suppressed = how == HISTORY_SUPPRESSED || (suppressed && e.kind != HISTORY_ACT);
+        /* The queue deletes suppressed mail, or ends it with a bounce if the sender is owed one. */
+        if (suppressed && e.kind == HISTORY_GONE && how != HISTORY_EXPIRED)
             continue;
-        enum sched_history_end how = e.kind == HISTORY_GONE           ? (enum sched_history_end)e.code
-                                     : e.expired                      ? HISTORY_EXPIRED
-                                     : e.outcome == MAIL_OUTCOME_PERM ? HISTORY_BOUNCED
-                                                                      : HISTORY_DELIVERED;
-        if (found && how <= *ret_how)
+        if (how == HISTORY_END_NR || (found && how <= *ret_how))
             continue;
         worst = e.kind == HISTORY_GONE ? (struct history_event){0} : e;
         *ret_how = how;

@@ -45,7 +45,14 @@ enum history_act {
     HISTORY_ACT_NR
 };
 extern const char *const sched_history_act_names[HISTORY_ACT_NR];
-enum sched_history_end { HISTORY_DELIVERED, HISTORY_BOUNCED, HISTORY_EXPIRED, HISTORY_DELETED, HISTORY_END_NR };
+enum sched_history_end {
+    HISTORY_DELIVERED,
+    HISTORY_SUPPRESSED,
+    HISTORY_BOUNCED,
+    HISTORY_EXPIRED,
+    HISTORY_DELETED,
+    HISTORY_END_NR
+};
 extern const char *const sched_history_end_names[HISTORY_END_NR];
 
 struct history_event {
@@ -82,6 +89,8 @@ bool sched_history_came_back(const struct history_event *sent, struct pr_slice l
 /* Finds the queue id of the message with this token, which its Received field contains. Searches all remembered events
  * without blocking other threads for long. False: not found. */
 bool sched_history_by_token(struct history *h, struct pr_slice tenant, struct pr_slice token, uint64_t *ret_msg_id);
+/* How a REPLY ends its recipients; HISTORY_END_NR: they still wait. */
+enum sched_history_end sched_history_reply_end(const struct history_event *reply);
 /* How a message ended that has left the queue; appends "CODE TEXT (REMOTE)". False: unknown. */
 bool sched_history_end(struct history *h, uint64_t msg_id, enum sched_history_end *ret_how, struct pr_buf *out);
 /* For erasures. fn gets each event, and each reply of a destination as an event without a message. It may overwrite the texts.

@@ -141,6 +141,7 @@ OPTION(CLI_FOLLOW, "follow", 'f', NULL, "wait for new events, until Ctrl-C or --
 OPTION(CLI_SENDING_DOMAIN, "sending-domain", 0, "DOMAIN", "only mail sent from this domain")
 OPTION(CLI_FAILURE, "failure", 0, "CLASSES", "only these classes of failures, like blocked,rate")
 OPTION(CLI_PATTERN, "pattern", 0, "TEXT", "only this refusal, as the statistics show it")
+OPTION(CLI_COUNTED, "counted", 0, NULL, "only what the statistics count: no repeated reports, and no bounces of our own")
 OPTION(CLI_NEWEST_FIRST, "newest-first", 0, NULL, "search backwards from the latest event")
 OPTION(CLI_TOKEN, "token", 0, "TOKEN", "join token; - reads it from standard input (default $POSTRIDER_JOIN_TOKEN)")
 OPTION(CLI_ADDRESS, "address", 0, "HOST[:PORT]",

@@ -18,7 +18,7 @@ int cli_listing_fetch(struct api *a, const char *query, uint64_t want, struct li
 int cli_listing_each(struct api *a, const char *query, int (*each)(void *data, const json_t *message), void *data);
 
 /* The last line of mailq. */
-void cli_listing_totals(uint64_t messages, uint64_t bytes, struct pr_buf *out);
+void cli_listing_totals(uint64_t messages, uint64_t bytes, bool whole, struct pr_buf *out);
 /* Prints the queue like mailq, or (json) like postqueue -j; limit 0: all. Returns an exit code. */
 int cli_listing_mailq(struct api *a, const char *query, uint64_t limit, bool json);
 

@@ -50,6 +50,21 @@ int cli_log_filter(const struct cli *c, struct pr_buf *query)
     return CLI_OK;
 }
 
+uint64_t cli_log_aged_ms(const json_t *answer) { return cli_api_num(answer, "whole_ms"); }
+
+bool cli_log_expects_all(const struct cli *c)
+{
+    return cli_has(c, CLI_SINCE) || cli_has(c, CLI_UNTIL) || cli_has(c, CLI_CAMPAIGN);
+}
+
+int cli_log_fail_aged(uint64_t aged_ms)
+{
+    return cli_fail(CLI_PARTIAL,
+                    "events before %s UTC may be missing: the log has dropped them (events.keep, events.size), was off, "
+                    "or was restored",
+                    cli_time(aged_ms).text);
+}
+
 void cli_note_missing_shards(const json_t *shards, const char *consequence)
 {
     size_t i;
@@ -75,6 +90,7 @@ struct cli_search cli_search_log(const struct api *a, const char *query, cli_sea
         const json_t *missing = json_object_get(page, "missing_shards");
         cli_note_missing_shards(s.lacks ? NULL : missing, "its events were not searched");
         s.lacks = s.lacks || missing != NULL;
+        s.aged_ms = cli_log_aged_ms(page);
         s.since_ms = cli_api_num(page, "since_ms");
         s.searched_ms = cli_api_num(page, "searched_ms");
         json_array_foreach(json_object_get(page, "events"), i, e)

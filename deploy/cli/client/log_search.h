@@ -10,6 +10,7 @@ struct cli_search {
     bool whole;  /* it has read all, or as much as the caller wanted, from nodes that are up to date */
     bool behind; /* the newest events may be missing */
     bool lacks;  /* a shard did not answer, and has been named */
+    uint64_t aged_ms; /* events before this time may be gone, and were asked for; 0: none */
     uint64_t since_ms, searched_ms; /* the log is complete since then; it was read back to then */
 };
 
@@ -24,6 +25,13 @@ void cli_search_end(const struct cli_search *s, struct api *a);
 int cli_log_filter(const struct cli *c, struct pr_buf *query);
 /* *age_s stays if the option is not given. */
 int cli_log_age(const struct cli *c, enum cli_option option, uint64_t *age_s);
+
+/* Of an answer about the log: its "whole_ms" if it is "aged", or 0. */
+uint64_t cli_log_aged_ms(const json_t *answer);
+/* True if the command names a period or a campaign, and so expects all of it. */
+bool cli_log_expects_all(const struct cli *c);
+/* Says that older events may be gone, and returns CLI_PARTIAL. */
+int cli_log_fail_aged(uint64_t aged_ms);
 
 /* shards: the "missing_shards" of an answer about the log, or NULL. */
 void cli_note_missing_shards(const json_t *shards, const char *consequence);

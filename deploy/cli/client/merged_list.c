@@ -5,7 +5,9 @@
 
 #include "common/base/alloc.h"
 #include "deploy/cli/client/action.h"
+#include "deploy/cli/client/log_search.h"
 #include "deploy/cli/client/pace.h"
+#include "deploy/cli/client/unknown.h"
 
 uint32_t cli_top(const struct cli *c, uint32_t usual)
 {
@@ -69,7 +71,7 @@ static int show(const struct cli *c, const struct cli_view *v, const json_t *ans
         cli_api_dump(v->rows_only ? rows : answer, c->output == CLI_JSONL, &out);
     else if (c->output != CLI_TABLE)
         cli_dump_rows(c, rows, v->name, &out);
-    else if (v->none != NULL && json_array_size(rows) == 0)
+    else if (v->none != NULL && json_array_size(rows) == 0 && !cli_lacks_shards(answer))
         cli_note("%s", v->none);
     else if (v->print != NULL)
         v->print(c, answer, &out);
@@ -85,6 +87,10 @@ int cli_view(struct cli *c, const struct cli_view *v)
     int code = cli_api_init(&a, c);
     if (code == CLI_OK)
         code = v->fetch != NULL ? v->fetch(&a, c, &answer) : cli_api_one(&a, "GET", v->path, NULL, &answer);
+    if (code == CLI_OK && a.missing == 0 && cli_lacks_shards(answer)) { /* one node has answered for the cluster */
+        cli_note_missing_shards(json_object_get(answer, "missing_shards"), "it is missing in this answer");
+        a.missing++;
+    }
     if (code == CLI_OK) {
         code = show(c, v, answer);
         if (code == CLI_OK && v->verdict != NULL)

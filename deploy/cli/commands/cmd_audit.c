@@ -3,7 +3,9 @@
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/table.h"
+#include "deploy/cli/client/log_search.h"
 #include "deploy/cli/client/merged_list.h"
+#include "deploy/cli/client/unknown.h"
 
 /* ---- the balance ---- */
 
@@ -37,12 +39,8 @@ static void print_balance(const struct cli *c, const json_t *o, struct pr_buf *o
 static int judge_balance(const struct cli *c, const json_t *o)
 {
     (void)c;
-    size_t i;
-    json_t *shard;
-    json_array_foreach(json_object_get(o, "missing_shards"), i, shard)
-        (void)cli_fail(CLI_PARTIAL, "no replica of shard %lld answers, so it is missing in the balance", (long long)json_integer_value(shard));
     if (cli_api_num(o, "difference") == 0)
-        return json_array_size(json_object_get(o, "missing_shards")) == 0 ? CLI_OK : CLI_PARTIAL;
+        return CLI_OK;
     return cli_fail(CLI_FAILED, "the balance is wrong by %llu recipients: keep the data directories, and compare the replicas with `cluster status --hash`",
                     (unsigned long long)cli_api_num(o, "difference"));
 }
@@ -90,7 +88,9 @@ static void print_audit(const struct cli *c, const json_t *o, struct pr_buf *out
 static int fetch_audit(struct api *a, const struct cli *c, json_t **ret)
 {
     json_t *balance = NULL;
+    a->missing = 1; /* so missing nodes are not named: `whole` says whether they matter */
     int code = cli_api_one(a, "GET", "/api/v2/audit", NULL, ret);
+    a->missing = 0;
     struct api quiet = *a;
     quiet.quiet = true;
     if (code == CLI_OK && fetch_balance(&quiet, c, &balance) == CLI_OK)
@@ -98,7 +98,16 @@ static int fetch_audit(struct api *a, const struct cli *c, json_t **ret)
     return code;
 }
 
-static int judge_audit(const struct cli *c, const json_t *o) { return judge_balance(c, json_object_get(o, "balance")); }
+static int judge_audit(const struct cli *c, const json_t *o)
+{
+    const json_t *balance = json_object_get(o, "balance"), *whole = json_object_get(o, "whole");
+    int code = cli_lacks_shards(balance) ? CLI_PARTIAL : CLI_OK;
+    cli_note_missing_shards(json_object_get(balance, "missing_shards"), "it is missing in the balance");
+    if (whole != NULL ? json_is_false(whole) : json_object_get(o, "missing_nodes") != NULL)
+        code = cli_fail(CLI_PARTIAL, "some changes may be missing in this list: see `postrider cluster status`");
+    PR_TRY(judge_balance(c, balance));
+    return code;
+}
 
 int cli_cmd_audit(struct cli *c)
 {

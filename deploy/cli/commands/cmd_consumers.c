@@ -8,6 +8,7 @@
 #include "deploy/cli/client/request.h"
 #include "deploy/cli/client/log_search.h"
 #include "deploy/cli/client/merged_list.h"
+#include "deploy/cli/client/unknown.h"
 
 static void prepare(const struct cli *c, json_t *list)
 {
@@ -51,10 +52,21 @@ static const struct cli_column columns[] = {
     {0},
 };
 
+static int judge(const struct cli *c, const json_t *answer)
+{
+    const json_t *list = json_object_get(answer, "consumers");
+    (void)c;
+    for (size_t i = 0; i < json_array_size(list); i++)
+        if (cli_lacks_shards(json_array_get(list, i)))
+            return CLI_PARTIAL;
+    return CLI_OK;
+}
+
 int cli_cmd_consumers(struct cli *c)
 {
     const struct cli_view v = {
-        .path = "/api/v2/consumers", .rows = "consumers", .name = "name", .rows_only = true, .prepare = prepare, .columns = columns};
+        .path = "/api/v2/consumers", .rows = "consumers", .name = "name", .rows_only = true, .prepare = prepare, .columns = columns,
+        .verdict = judge};
     return cli_view(c, &v);
 }
 

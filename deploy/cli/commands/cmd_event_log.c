@@ -15,8 +15,8 @@ struct walk {
     struct pr_buf filter;
     struct pr_buf place; /* the word of the query that says where to go on */
     char *position;      /* owned; NULL before the first answer */
-    uint64_t shown, missed;
-    bool more;
+    uint64_t shown, missed, aged_ms;
+    bool more, behind;
     json_t *missing; /* owned: the shards that the last answer lacks; NULL: none */
 };
 
@@ -81,6 +81,8 @@ static int turn_page(struct walk *w, json_t *all)
         cli_http_parameter(w->backwards ? "cursor" : "position", w->position, &w->place);
         w->more = w->backwards ? w->position[0] != '\0' : cli_api_bool(o, "more");
         w->missed += cli_api_num(o, "missed");
+        w->aged_ms = PR_MAX(w->aged_ms, cli_log_aged_ms(o));
+        w->behind = w->behind || cli_api_bool(o, "behind");
         code = cli_print(&out);
         note_missing(w, json_object_get(o, "missing_shards"));
     }
@@ -121,9 +123,27 @@ static int print_all(const struct walk *w, json_t *all)
     struct pr_buf out = {0};
     json_t *o = json_pack("{s:O,s:s,s:b,s:I}", "events", all, "position", w->position, "more", w->more, "missed", (json_int_t)w->missed);
     (void)json_object_set(o, "missing_shards", w->missing);
+    pr_tree_put(o, "aged", json_boolean(w->aged_ms != 0));
+    if (w->aged_ms != 0)
+        pr_tree_put(o, "whole_ms", json_integer((json_int_t)w->aged_ms));
     cli_api_dump(o, false, &out);
     int code = cli_print(&out);
     json_decref(o);
+    return code;
+}
+
+/* Without a period the command asks for what the log has, but an empty list would still be taken for "none". */
+static int judge(const struct walk *w)
+{
+    int code = w->missing != NULL ? CLI_PARTIAL : CLI_OK;
+    if (w->behind && code == CLI_OK)
+        code = cli_fail(CLI_PARTIAL, "no node that answers is up to date, so the latest events may be missing");
+    if (w->aged_ms == 0 || (w->backwards && w->more))
+        return code;
+    if (cli_log_expects_all(w->c) || w->shown == 0)
+        return cli_log_fail_aged(w->aged_ms);
+    if (w->c->variant == CLI_CSV)
+        (void)cli_log_fail_aged(w->aged_ms);
     return code;
 }
 
@@ -136,6 +156,7 @@ int cli_cmd_events_list(struct cli *c)
     if (follows && !cli_has(c, CLI_LIMIT))
         c->limit = 0;
     int code = cli_log_filter(c, &w.filter);
+    cli_http_parameter("counted", cli_has(c, CLI_COUNTED) ? "true" : NULL, &w.filter);
     if (code == CLI_OK)
         code = first_place(&w);
     if (code == CLI_OK)
@@ -149,8 +170,8 @@ int cli_cmd_events_list(struct cli *c)
         code = print_all(&w, all);
     else if (w.position != NULL && w.position[0] != '\0' && (w.more || w.missing != NULL || code != CLI_OK))
         cli_note("to go on: --position %s", w.position);
-    if (code == CLI_OK && w.missing != NULL)
-        code = CLI_PARTIAL;
+    if (code == CLI_OK)
+        code = judge(&w);
     json_decref(w.missing);
     json_decref(all);
     pr_free(w.position);

@@ -8,6 +8,7 @@
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/client/log_search.h"
 #include "deploy/cli/client/merged_list.h"
+#include "deploy/cli/client/unknown.h"
 
 enum { AT_MOST = 1000, LOGGED_MAX = 100000, SHOWN_RCPTS = 20, CLOCKS_APART_MS = 1000 };
 
@@ -17,24 +18,37 @@ static void forget_deferral(json_t *m)
     (void)json_object_del(m, "failure");
 }
 
+static bool is_queued(struct api *a, const char *id)
+{
+    char path[64];
+    json_t *found = NULL;
+    (void)snprintf(path, sizeof path, "/api/v2/messages/%.20s", id);
+    bool is = cli_api_one(a, "GET", path, NULL, &found) == CLI_OK;
+    json_decref(found);
+    return is;
+}
+
 /* Sets the state of a message whose shard has had another leader since. Only the nodes that led the shard know how it ended. */
 static void complete(struct api *a, json_t *m)
 {
     struct pr_buf path = {0};
     json_t *o = NULL, *e;
     size_t i;
-    const char *how = "queued";
+    const char *how = NULL;
     pr_buf_printf(&path, "/api/v2/messages/%s/trace", cli_api_str(m, "id"));
-    if (cli_api_one(a, "GET", pr_buf_cstr(&path), NULL, &o) == CLI_OK) {
-        json_array_foreach(json_object_get(o, "events"), i, e) how =
-            strcmp(cli_api_str(e, "event"), "gone") == 0 ? cli_api_str(e, "how") : how;
-        (void)json_object_set_new(m, "state", json_string(how));
-        if (strcmp(how, "queued") != 0)
-            forget_deferral(m);
-    }
+    (void)cli_api_one(a, "GET", pr_buf_cstr(&path), NULL, &o);
+    json_array_foreach(json_object_get(o, "events"), i, e) how =
+        strcmp(cli_api_str(e, "event"), "gone") == 0 ? cli_api_str(e, "how") : how;
+    if (how != NULL)
+        forget_deferral(m);
+    else
+        how = !cli_api_bool(o, "unknown") && is_queued(a, cli_api_str(m, "id")) ? "queued" : "unknown";
+    pr_tree_put(m, "state", json_string(how));
     json_decref(o);
     pr_buf_fini(&path);
 }
+
+static bool is_known(const char *state) { return state[0] != '\0' && strcmp(state, "unknown") != 0; }
 
 static void prepare(const struct cli *c, json_t *rows)
 {
@@ -46,7 +60,7 @@ static void prepare(const struct cli *c, json_t *rows)
     while (c->limit > 0 && json_array_size(rows) > c->limit)
         (void)json_array_remove(rows, json_array_size(rows) - 1);
     json_array_foreach(rows, i, m) {
-        if (cli_api_str(m, "state")[0] != '\0')
+        if (is_known(cli_api_str(m, "state")))
             continue;
         if (!ready && cli_api_init(&a, c) != CLI_OK)
             break;
@@ -84,6 +98,10 @@ static int cmd_find_verdict(const struct cli *c, const json_t *answer)
     size_t shown = json_array_size(json_object_get(answer, "messages"));
     const json_t *log = json_object_get(answer, "log");
     struct cli_short since = cli_time(cli_api_num(log != NULL ? log : answer, "since_ms"));
+    if (cli_log_aged_ms(log) != 0 && cli_log_expects_all(c) && !cli_api_bool(log, "more"))
+        return cli_log_fail_aged(cli_log_aged_ms(log));
+    if (shown == 0 && log == NULL && cli_lacks_shards(answer))
+        return cli_none(answer, "no match");
     if (shown == 0 && log == NULL)
         (void)fprintf(stderr, "no match in the history, which starts at %s UTC (admin.history)\n", since.text);
     else if (shown == 0 && cli_api_bool(log, "whole"))
@@ -112,7 +130,7 @@ struct logged {
 /* Of the states of a message's recipients, the one with the highest rank is shown. */
 static size_t rank_of(const char *state)
 {
-    static const char *const states[] = {"", "delivered", "deleted", "expired", "bounced", "bounced_later", "complained"};
+    static const char *const states[] = {"", "delivered", "suppressed", "deleted", "expired", "bounced", "bounced_later", "complained"};
     return pr_name_index(pr_slice_str(state), states, PR_ARRAY_LEN(states)); /* the highest for all events of a recipient that still waits */
 }
 
@@ -133,7 +151,7 @@ static json_t *reply_of(const json_t *e)
 
 static void add_recipient(json_t *row, const json_t *e)
 {
-    const char *kind = cli_api_str(e, "event");
+    const char *kind = json_object_get(e, "cause") != NULL ? "suppressed" : cli_api_str(e, "event");
     json_t *recipients = json_object_get(row, "recipients");
     (void)json_array_insert_new(recipients, 0, json_string(cli_api_str(e, "recipient")));
     pr_tree_cut(recipients, SHOWN_RCPTS);
@@ -195,13 +213,13 @@ static void add_logged(const struct logged *l, json_t *rows)
     json_decref(back);
 }
 
-/* A follower's log may be behind what a leader remembers. Without a state, complete() asks for it. */
+/* A follower's log may be behind what a leader remembers. For an unknown state, complete() asks again. */
 static void add_remembered(json_t *row, json_t *remembered)
 {
     const char *state = cli_api_str(remembered, "state");
     if (strcmp(cli_api_str(row, "state"), "queued") == 0 && strcmp(state, "queued") != 0) {
         (void)json_object_del(row, "state");
-        if (state[0] != '\0')
+        if (is_known(state))
             forget_deferral(row);
     }
     (void)json_object_update_missing(row, remembered);
@@ -223,6 +241,8 @@ static void join(json_t *answer, const struct logged *l, const struct cli_search
     (void)json_object_set_new(answer, "messages", rows);
     if (s->on)
         (void)json_object_set_new(answer, "log", json_pack("{s:I,s:b,s:b}", "since_ms", (json_int_t)s->since_ms, "whole", s->whole, "more", l->more));
+    if (s->on && s->aged_ms != 0)
+        (void)json_object_update_new(json_object_get(answer, "log"), json_pack("{s:b,s:I}", "aged", true, "whole_ms", (json_int_t)s->aged_ms));
 }
 
 /* A restore or a repair ends mail without an event. What a scheduler remembers is newer than that. */

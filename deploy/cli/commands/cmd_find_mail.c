@@ -94,12 +94,13 @@ static void print_mail(const struct cli *c, const json_t *answer, struct pr_buf 
 
 static int judge_mail(const struct cli *c, const json_t *answer)
 {
-    (void)c;
     bool none = json_array_size(json_object_get(answer, "mail")) == 0;
     if (!cli_api_bool(answer, "on"))
         return cli_fail(CLI_NOTHING, "this search needs events.enabled; `msg find --recipient ADDRESS` works without");
     if (cli_api_bool(answer, "behind"))
-        cli_note("the latest mail may be missing: see `postrider cluster status`");
+        return cli_fail(CLI_PARTIAL, "the latest mail and outcomes may be missing: see `postrider cluster status`");
+    if (cli_log_aged_ms(answer) != 0 && cli_log_expects_all(c) && cli_api_str(answer, "next")[0] == '\0')
+        return cli_log_fail_aged(cli_log_aged_ms(answer));
     if (none)
         cli_note("no such mail since %s UTC", cli_time(cli_api_num(answer, "since_ms")).text);
     return none ? CLI_NOTHING : CLI_OK;

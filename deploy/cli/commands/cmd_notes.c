@@ -9,6 +9,7 @@
 #include "deploy/cli/client/api.h"
 #include "deploy/cli/client/request.h"
 #include "deploy/cli/client/merged_list.h"
+#include "deploy/cli/client/unknown.h"
 
 enum { TOP = 100 };
 static const uint32_t ASKED_MAX = 10000; /* in one request */
@@ -57,7 +58,7 @@ static int report(const struct cli *c, struct api *a, const json_t *o)
 {
     (void)a;
     if (cli_api_num(o, "forgotten") == 0)
-        return cli_fail(CLI_NOTHING, "the cache has no entry %s", c->args[0]);
+        return cli_none(o, "the cache has no entry %s", c->args[0]);
     if (cli_has(c, CLI_DRY_RUN))
         cli_note("the entry would be removed; nothing was changed");
     return CLI_OK;

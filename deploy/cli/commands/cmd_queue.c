@@ -10,6 +10,7 @@
 #include "deploy/cli/client/listing.h"
 #include "deploy/cli/client/merged_list.h"
 #include "deploy/cli/client/message_filter.h"
+#include "deploy/cli/client/unknown.h"
 #include "deploy/cli/commands/override.h"
 
 enum { PAGE = 500, SHAPE_TOP = 20, SHAPE_TOP_MAX = 100000 };
@@ -55,10 +56,16 @@ static const struct cli_column columns[] = {
     {0},
 };
 
-static void say_how_many(const struct listing *l, const char *query)
+static void say_none(const json_t *answer)
+{
+    (void)fputs(cli_lacks_shards(answer) ? "unknown: the shards that answer have none, but the others may\n" : "no messages\n",
+                stderr);
+}
+
+static void say_how_many(const struct listing *l, const char *query, const json_t *answer)
 {
     if (l->shown == 0)
-        (void)fprintf(stderr, "no messages\n");
+        say_none(answer);
     else if (l->more && query[0] != '\0')
         (void)fprintf(stderr, "%llu messages shown, there are more (--limit)\n", (unsigned long long)l->shown);
     else if (l->total > l->shown && query[0] == '\0')
@@ -72,7 +79,7 @@ static int list_messages(const struct cli *c, struct api *a, const char *query)
     struct cli_columns t;
     struct listing l = {0};
     struct pr_buf out = {0};
-    json_t *all = json_array();
+    json_t *all = json_array(), *answer = json_pack("{s:o}", "messages", all);
     int code = CLI_OK;
     cli_columns_init(&t, c, columns);
     do {
@@ -88,23 +95,23 @@ static int list_messages(const struct cli *c, struct api *a, const char *query)
         else
             cli_dump_rows(c, messages, "id", &out);
         l.shown += json_array_size(messages);
+        cli_add_missing_shards(answer, page);
         json_decref(page);
         if (code == CLI_OK && c->output != CLI_TABLE)
             code = cli_print(&out);
     } while (code == CLI_OK && l.more && (c->limit == 0 || l.shown < c->limit));
     if (code == CLI_OK && c->output == CLI_JSON) {
-        json_t *o = json_pack("{s:O, s:I}", "messages", all, "total", (json_int_t)l.total);
-        cli_api_dump(o, false, &out);
-        json_decref(o);
+        pr_tree_put(answer, "total", json_integer((json_int_t)l.total));
+        cli_api_dump(answer, false, &out);
     } else if (code == CLI_OK && c->output == CLI_TABLE && l.shown > 0) {
         cli_table_print(&t.table, &out);
     }
     if (code == CLI_OK)
         code = cli_print(&out);
     if (code == CLI_OK)
-        say_how_many(&l, query);
+        say_how_many(&l, query, answer);
     cli_table_fini(&t.table);
-    json_decref(all);
+    json_decref(answer);
     pr_buf_fini(&l.cursor);
     pr_buf_fini(&out);
     return cli_api_end(a, code);
@@ -179,7 +186,7 @@ static void print_shape(const struct cli *c, const json_t *o, struct pr_buf *out
     json_t *d;
     bool with_headers = !cli_has(c, CLI_NO_HEADERS);
     if (json_array_size(list) == 0 && cli_api_num(all, "total") == 0) { /* a new leader knows the total first */
-        (void)fprintf(stderr, "no messages\n");
+        say_none(o);
         return;
     }
     shape_heads(json_object_get(all != NULL ? all : json_array_get(list, 0), "ages"), has_unread(o), heads, headers);
@@ -236,8 +243,7 @@ static int report_flush(const struct cli *c, struct api *a, const json_t *o)
     if (json_object_get(o, "mx_unknown") != NULL)
         cli_note("warning: the MX hosts of %s are unknown, so a back-off of their provider or site stays in force", asked);
     if (code == CLI_OK && n == 0 && asked != NULL)
-        code = c->n_args > 0 ? cli_fail(CLI_NOTHING, "nothing waits for %s", asked)
-                             : cli_fail(CLI_NOTHING, "nothing of %s waits", asked);
+        code = c->n_args > 0 ? cli_none(o, "nothing waits for %s", asked) : cli_none(o, "nothing of %s waits", asked);
     code = cli_api_end(a, code);
     if (n > 0 && !cli_has(c, CLI_DRY_RUN))
         cli_say_suspensions(a, true); /* a flush does not end them */
@@ -247,6 +253,7 @@ static int report_flush(const struct cli *c, struct api *a, const json_t *o)
 static int report_retry(const struct cli *c, struct api *a, const json_t *o)
 {
     json_t *due = json_pack("{s:I}", "messages", (json_int_t)cli_api_num(o, cli_has(c, CLI_DRY_RUN) ? "matched" : "changed"));
+    cli_add_missing_shards(due, o);
     int code = report_flush(c, a, due);
     json_decref(due);
     return code;

@@ -8,6 +8,7 @@
 #include "deploy/cli/client/api.h"
 #include "deploy/cli/client/request.h"
 #include "deploy/cli/client/merged_list.h"
+#include "deploy/cli/client/unknown.h"
 
 enum { TOP = 20 };
 static const uint32_t ASKED_MAX = 100000;
@@ -71,7 +72,7 @@ static int report(const struct cli *c, struct api *a, const json_t *o)
 {
     (void)a;
     if (cli_api_num(o, "reset") == 0)
-        return cli_fail(CLI_NOTHING, "there is no counter %s %s %s", c->args[0], c->args[1], c->args[2]);
+        return cli_none(o, "there is no counter %s %s %s", c->args[0], c->args[1], c->args[2]);
     if (cli_has(c, CLI_DRY_RUN))
         cli_note("the counter would be reset; nothing was changed");
     return CLI_OK;

@@ -108,6 +108,8 @@ static int show(const struct cli *c, struct pr_buf *path, const char *list, cli_
         print_answer(c, answer, json_object_get(answer, list), print_table, &out);
     if (code == CLI_OK)
         code = cli_print(&out);
+    if (code == CLI_OK && cli_api_bool(answer, "behind"))
+        code = cli_fail(CLI_PARTIAL, "no scheduler that answers is up to date, so the latest figures may be missing");
     pr_buf_fini(&out);
     json_decref(answer);
     cli_api_fini(&a);

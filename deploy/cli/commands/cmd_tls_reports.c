@@ -5,6 +5,7 @@
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/client/api.h"
 #include "deploy/cli/client/merged_list.h"
+#include "deploy/cli/client/unknown.h"
 
 enum { TOP = 100 };
 static const uint32_t ASKED_MAX = 100000; /* from each shard */
@@ -51,7 +52,7 @@ static int print_sent(const struct cli *c, struct api *a, const json_t *o)
     struct pr_buf out = {0};
     unsigned long long n = cli_api_num(o, "reports");
     if (n == 0)
-        return cli_fail(CLI_NOTHING, "there are no sessions to report");
+        return cli_none(o, "there are no sessions to report");
     if (c->output == CLI_TABLE)
         pr_buf_printf(&out, "%llu %s %s\n", n, n == 1 ? "report" : "reports", cli_has(c, CLI_DRY_RUN) ? "would be sent" : "queued");
     else

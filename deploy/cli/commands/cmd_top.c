@@ -9,6 +9,7 @@
 #include "deploy/cli/client/api.h"
 #include "deploy/cli/client/pace.h"
 #include "deploy/cli/client/merged_list.h"
+#include "deploy/cli/client/unknown.h"
 
 enum { EVERY_MS = 2000, ROWS_DEFAULT = 20, ROWS_MAX = 10000, HEAD_LINES = 6 };
 
@@ -32,6 +33,8 @@ static int gather(struct api *a, size_t rows, bool live, json_t **ret, unsigned 
         *ret = json_pack("{s:b, s:O, s:O, s:O}", "ready", cli_api_bool(status, "ready"), "queue",
                          json_object_get(status, "queue"), "rates", json_object_get(flow, "rates"), "destinations",
                          json_object_get(destinations, "destinations"));
+    if (code == CLI_OK)
+        cli_add_missing_shards(*ret, status);
     json_decref(status);
     json_decref(flow);
     json_decref(destinations);
@@ -61,7 +64,7 @@ static void print_screen(const json_t *o, unsigned missing, struct pr_buf *out)
                   (unsigned long long)cli_api_num(q, "messages"), (unsigned long long)cli_api_num(q, "ready"),
                   (unsigned long long)cli_api_num(q, "scheduled"), (unsigned long long)cli_api_num(q, "inflight"),
                   (unsigned long long)cli_api_num(q, "held"),
-                  cli_api_bool(o, "ready") ? "" : ", in the shards that have a leader");
+                  cli_api_bool(o, "ready") && !cli_lacks_shards(o) ? "" : ", in the shards that have a leader");
     cli_table_init(&t, headers, true);
     json_array_foreach(json_object_get(o, "destinations"), i, d) {
         cli_table_row(&t);

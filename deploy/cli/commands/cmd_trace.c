@@ -32,6 +32,10 @@ static void print_events(const json_t *list, struct pr_buf *out)
 static void say_what_is_missing(const struct api *a, const json_t *o, const struct cli_search *s)
 {
     const json_t *list = json_object_get(o, "events");
+    if (cli_api_bool(o, "unknown")) {
+        cli_note("its present state is unknown, because a shard has no leader: try again");
+        return;
+    }
     if ((json_array_size(list) > 0 && cli_api_bool(o, "begins")) || (s->on && !s->whole))
         return;
     struct cli_short since = cli_time(s->on ? s->since_ms : cli_api_num(o, "since_ms"));
@@ -83,6 +87,7 @@ static json_t *as_remembered(const json_t *e)
     static const char *const members[][2] = {{"id", "id"},         {"at_ms", "at_ms"},       {"sender", "sender"}, {"size", "size"},
                                              {"code", "code"},     {"enhanced", "enhanced"}, {"reply", "text"},    {"remote", "remote"},
                                              {"reason", "reason"}, {"failure", "failure"},   {"client", "client_address"}};
+    bool suppressed = strcmp(cli_api_str(e, "event"), "deleted") == 0 && json_object_get(e, "cause") != NULL;
     json_t *r = json_pack("{s:s}", "event", cli_api_str(e, "event"));
     for (size_t i = 0; i < PR_ARRAY_LEN(kinds); i++) {
         if (strcmp(cli_api_str(e, "event"), kinds[i][0]) != 0)
@@ -93,6 +98,8 @@ static json_t *as_remembered(const json_t *e)
     }
     for (size_t i = 0; i < PR_ARRAY_LEN(members); i++)
         (void)json_object_set(r, members[i][1], json_object_get(e, members[i][0]));
+    if (suppressed)
+        (void)json_object_update_new(r, json_pack("{s:s,s:s,s:s}", "event", "reply", "outcome", "suppressed", "text", cli_api_str(e, "reason")));
     return r;
 }
 
@@ -204,6 +211,7 @@ int cli_cmd_msg_trace(struct cli *c)
             pr_buf_printf(&out, "%s\n", cli_api_str(json_array_get(json_object_get(o, "events"), 0), "id"));
         code = cli_print(&out);
         cli_search_end(&s, &a);
+        a.missing += cli_api_bool(o, "unknown");
         say_what_is_missing(&a, o, &s);
         if (code == CLI_OK && json_array_size(json_object_get(o, "events")) == 0)
             code = CLI_NOTHING;

@@ -1,12 +1,14 @@
 /* cmd_why.c - msg why, campaign why, dest why. */
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/client/merged_list.h"
+#include "deploy/cli/client/unknown.h"
 #include "deploy/cli/client/wait.h"
 
 static void print_wait(const struct cli *c, const json_t *answer, struct pr_buf *out)
 {
     if (strcmp(c->command->noun, "msg") != 0)
-        pr_buf_printf(out, "%-12s%llu\n", "messages", (unsigned long long)cli_api_num(answer, "messages"));
+        pr_buf_printf(out, "%-12s%s%llu\n", "messages", cli_lacks_shards(answer) ? "unknown; at least " : "",
+                      (unsigned long long)cli_api_num(answer, "messages"));
     cli_wait_print(answer, out);
 }
 

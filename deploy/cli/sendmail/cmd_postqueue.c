@@ -9,6 +9,7 @@
 #include "deploy/cli/base/table.h"
 #include "deploy/cli/client/request.h"
 #include "deploy/cli/client/listing.h"
+#include "deploy/cli/client/unknown.h"
 #include "deploy/cli/sendmail/sendmail.h"
 #include "deploy/cli/sendmail/showq.h"
 
@@ -176,9 +177,11 @@ static void add_drops(struct report *r, const struct pr_config *config)
     cli_maildrop_list_free(names, n);
 }
 
-void cli_listing_totals(uint64_t messages, uint64_t bytes, struct pr_buf *out)
+void cli_listing_totals(uint64_t messages, uint64_t bytes, bool whole, struct pr_buf *out)
 {
-    if (messages == 0)
+    if (messages == 0 && !whole)
+        pr_buf_str(out, "Mail queue is partly unavailable, so its size is unknown\n");
+    else if (messages == 0)
         pr_buf_str(out, "Mail queue is empty\n");
     else
         pr_buf_printf(out, "-- %llu Kbytes in %llu Request%s.\n", (unsigned long long)((bytes + 1023) / 1024), (unsigned long long)messages,
@@ -190,12 +193,14 @@ int cli_listing_mailq(struct api *a, const char *query, uint64_t limit, bool jso
     struct report r = {.json = json};
     struct listing l = {0};
     int code = CLI_OK;
+    bool whole = true;
     do {
         json_t *page = NULL, *m;
         size_t i;
         code = cli_listing_fetch(a, query, limit == 0 ? PAGE : PR_MIN(limit - r.messages, (uint64_t)PAGE), &l, &page);
         json_array_foreach(json_object_get(page, "messages"), i, m)
             add_message(&r, m);
+        whole = whole && !cli_lacks_shards(page);
         json_decref(page);
         if (r.out.len > 0 && cli_print(&r.out) != CLI_OK)
             break;
@@ -203,7 +208,7 @@ int cli_listing_mailq(struct api *a, const char *query, uint64_t limit, bool jso
     if (query[0] == '\0' && (limit == 0 || r.messages < limit))
         add_drops(&r, a->config);
     if (!json && (r.messages > 0 || code == CLI_OK))
-        cli_listing_totals(r.messages, r.bytes, &r.out);
+        cli_listing_totals(r.messages, r.bytes, whole, &r.out);
     if (cli_print(&r.out) != CLI_OK && code == CLI_OK)
         code = CLI_FAILED;
     pr_buf_fini(&l.cursor);
@@ -236,7 +241,7 @@ int cli_postqueue_flush(const char *config, const char *site, const char *id)
     else
         body = json_pack("{s:o}", "destination", site == NULL ? json_null() : json_stringn(goes.ptr, goes.len));
     code = cli_api_one(&a, "POST", id != NULL ? "/api/v2/actions" : "/api/v2/flush", body, &answer);
-    if (code == CLI_OK && id != NULL && cli_api_num(answer, "matched") == 0)
+    if (code == CLI_OK && id != NULL && cli_api_num(answer, "matched") == 0 && !cli_lacks_shards(answer))
         code = cli_sendmail_fail(program, EX_DATAERR, "there is no message %s", id);
     else
         code = exit_of(cli_api_end(&a, code));

@@ -12,6 +12,7 @@
 #include "deploy/cli/base/maildrop.h"
 #include "deploy/cli/client/listing.h"
 #include "deploy/cli/client/request.h"
+#include "deploy/cli/client/unknown.h"
 #include "deploy/cli/sendmail/sendmail.h"
 
 enum { CHILDREN_MAX = 8, REQUEST_S = 5, ANSWER_S = 300, API_MS = 10000, DROPS_MAX = 100000 };
@@ -80,7 +81,8 @@ static int print_totals(struct api *a)
     if (cli_maildrop_list(a->config->sendmail.spool, DROPS_MAX, &drops, &n_drops) == PR_OK)
         cli_maildrop_list_free(drops, n_drops);
     const json_t *queue = json_object_get(status, "queue");
-    cli_listing_totals(cli_api_num(queue, "messages") + n_drops, cli_api_num(queue, "bytes"), &out);
+    cli_listing_totals(cli_api_num(queue, "messages") + n_drops, cli_api_num(queue, "bytes"), !cli_lacks_shards(status),
+                       &out);
     json_decref(status);
     return cli_api_end(a, cli_print(&out));
 }

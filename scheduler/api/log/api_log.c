@@ -1,6 +1,7 @@
 /* GET /api/v1/log: the events of all shards from a position on, oldest first. Any node answers. */
 #include "common/base/alloc.h"
 #include "common/base/json.h"
+#include "scheduler/api/log/log_age.h"
 #include "scheduler/events/event_traits.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/api/api.h"
@@ -16,6 +17,7 @@ struct wish {
     struct node *node;
     struct event_position at;
     bool now; /* `at` is then what a shard keeps that cannot be asked */
+    bool begins; /* at the oldest event or at a time; after a position, `missed` says what is gone */
     uint32_t limit;
     struct log_filter filter;
     bool explain;
@@ -25,7 +27,7 @@ struct wish {
 /* ---- what one shard has to offer ---- */
 
 /* The numbers in front of its events. CUT: it has more for this page than its share. */
-enum { OFFER_FROM, OFFER_END, OFFER_RESUME, OFFER_MORE, OFFER_CUT, OFFER_MISSED, OFFER_NR };
+enum { OFFER_FROM, OFFER_END, OFFER_RESUME, OFFER_MORE, OFFER_CUT, OFFER_MISSED, OFFER_WHOLE_MS, OFFER_NR };
 
 struct offering {
     const struct wish *wish;
@@ -39,6 +41,8 @@ static bool on_event(void *data, const struct event *e)
     struct offering *o = data;
     const struct wish *w = o->wish;
     if ((w->filter.kinds == 0 && e->kind >= MAIL_EVENT_REFUSED) || !sched_log_filter_matches(&w->filter, o->rules, e))
+        return true;
+    if (w->filter.counted && sched_log_is_repeat(w->node->replicas.of[o->shard], e))
         return true;
     pr_buf_clear(&o->json);
     const struct event shown = w->filter.by_tenant ? sched_event_for_tenant(e) : *e;
@@ -56,8 +60,10 @@ static int offer(struct offering *o, struct pr_buf *out)
     struct event_query q = sched_log_filter_query(&w->filter);
     struct index_walk walk = sched_log_filter_walk(&w->filter, w->node->replicas.of[o->shard]);
     struct event_head head;
+    uint64_t whole_ms;
     PR_TRY(sched_position_resolve(log, w->at.next[o->shard], &q.from));
     PR_TRY(pr_events_head(log.stage, &head));
+    PR_TRY(sched_log_whole_ms(log, &head, &whole_ms));
     q.from = w->now ? head.next : q.from;
     uint64_t from = PR_MAX(q.from, head.first);
     o->n = 0;
@@ -65,7 +71,7 @@ static int offer(struct offering *o, struct pr_buf *out)
     q.until = head.next;
     PR_TRY(sched_log_filter_range(&w->filter, log, &q.from, &q.until));
     PR_TRY(pr_index_walk_read(&walk, log.stage, &q, SCAN_MAX, on_event, o));
-    const uint64_t numbers[OFFER_NR] = {from, head.next, q.from, q.more, q.more && o->n == o->share, q.missed};
+    const uint64_t numbers[OFFER_NR] = {from, head.next, q.from, q.more, q.more && o->n == o->share, q.missed, whole_ms};
     sched_log_part_add(o->shard, numbers, OFFER_NR, pr_buf_slice(&o->items), out);
     return 0;
 }
@@ -105,10 +111,10 @@ static struct offer *oldest_of(struct offer *offers, uint32_t n)
     return best;
 }
 
-static void write_page(struct wish *w, const struct log_parts *parts, struct pr_buf *out)
+static void write_page(struct wish *w, const struct pr_http_request *req, const struct log_parts *parts, struct pr_buf *out)
 {
     struct offer *offers = pr_calloc(w->at.n, sizeof *offers), *o;
-    uint64_t missed = 0;
+    uint64_t missed = 0, whole_ms = 0;
     bool more = false, cut = false;
     for (uint32_t i = 0; i < w->at.n; i++) {
         offers[i].rest = sched_log_part_open(parts->of[i], offers[i].numbers, OFFER_NR);
@@ -130,12 +136,14 @@ static void write_page(struct wish *w, const struct log_parts *parts, struct pr_
             w->at.next[i] = o->next.number != 0 ? o->next.number : o->numbers[OFFER_RESUME];
         more = more || o->next.number != 0 || o->numbers[OFFER_MORE] != 0;
         missed += o->numbers[OFFER_MISSED];
+        whole_ms = PR_MAX(whole_ms, o->numbers[OFFER_WHOLE_MS]);
     }
     pr_json(out, J_CLOSE_ARRAY);
     size_t position = pr_json_begin_string(out, "position");
     sched_position_format(&w->at, out);
     pr_json_end_string(out, position);
     sched_log_write_missing(&parts->missing, out);
+    sched_log_write_aged(w->node, req, &w->filter, w->begins ? whole_ms : 0, out);
     pr_json(out, J_BOOL("more", more), J_UINT("missed", missed), J_CLOSE_OBJECT, J_END_LINE);
     pr_free(offers);
 }
@@ -177,6 +185,7 @@ static bool read_position(const struct pr_http_request *req, struct wish *w, str
         return false;
     }
     w->now = pr_slice_eq_str(position, "now");
+    w->begins = pr_slice_eq_str(position, "oldest");
     if (since != NULL || w->now) {
         w->at = sched_position_ago(end, ago_s * 1000);
     } else if (pr_slice_eq_str(position, "oldest")) {
@@ -224,7 +233,7 @@ void sched_api_log(void *data, const struct pr_http_request *req, struct pr_http
         return;
     int rc = sched_log_parts_read(n, req, (struct pr_slice){0}, reader, sched_log_shards_below(w.at.n), &parts);
     if (rc == 0)
-        write_page(&w, &parts, &out->body);
+        write_page(&w, req, &parts, &out->body);
     else
         sched_api_error_reply(out, rc);
     sched_log_parts_fini(&parts);

@@ -5,7 +5,9 @@
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/sys/clock.h"
+#include "scheduler/api/log/log_age.h"
 #include "scheduler/api/log/mail_rows.h"
+#include "scheduler/events/retention.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/log/log_filter.h"
@@ -40,6 +42,7 @@ struct track {
     uint64_t until_ms;   /* none of them is newer */
     bool on, behind;
     uint64_t since_ms;   /* from then on it lacks nothing */
+    uint64_t whole_ms;   /* log_age.h */
     struct pr_buf items;
     uint32_t n;
     struct hit {
@@ -92,6 +95,8 @@ static bool on_hit(void *data, const struct event *e)
     uint64_t at_ms = e->time_ms;
     pr_buf_clear(&w->json);
     const struct track *t = w->track;
+    if (t->wanted->filter.counted && sched_log_is_repeat(t->wanted->node->replicas.of[t->shard], e))
+        return false;
     if (t->wanted->mail == NULL) {
         uint64_t made_ms = e->msg_id != 0 ? e->msg_id >> CMD_ID_TIME_SHIFT : at_ms;
         sched_event_json(t->rules, t->shard, e, &w->json);
@@ -151,7 +156,9 @@ static int begin_track(struct track *t)
     PR_TRY(pr_events_head(t->stage, &head));
     PR_TRY(pr_events_mark(t->stage, EVENT_BY_NUMBER, head.first, &at));
     uint64_t now_ms = (uint64_t)((int64_t)pr_clock_now().wall.ms - log.ahead_ms);
-    uint64_t kept_ms = pr_events_between(&head, 1, head.first) == 0 ? 0 : at.time_ms != 0 ? at.time_ms : now_ms;
+    uint64_t kept_ms;
+    PR_TRY(sched_events_dropped_until(log, &head, &kept_ms));
+    PR_TRY(sched_log_whole_ms(log, &head, &t->whole_ms));
     uint64_t asked_ms = w->since_s == 0 ? 0 : now_ms - PR_MIN(now_ms, (uint64_t)w->since_s * 1000);
     t->on = head.on;
     t->behind = until > head.next || sched_log_is_behind(w->node, t->shard);
@@ -169,12 +176,13 @@ static int begin_track(struct track *t)
 }
 
 /* The numbers in front of a shard's events. Behind these it goes on at RESUME; if there is MORE, none of that is newer than REST_MS. */
-enum { FOUND_RESUME, FOUND_MORE, FOUND_REST_MS, FOUND_ON, FOUND_BEHIND, FOUND_SINCE_MS, FOUND_NR };
+enum { FOUND_RESUME, FOUND_MORE, FOUND_REST_MS, FOUND_ON, FOUND_BEHIND, FOUND_SINCE_MS, FOUND_WHOLE_MS, FOUND_NR };
 
 static void add_part(const struct track *t, struct pr_buf *out)
 {
     const uint64_t numbers[FOUND_NR] = {
-        t->n > 0 ? t->hits[t->n - 1].number + 1 : t->until, t->n > 0 || t->until > t->low, next_time(t), t->on, t->behind, t->since_ms};
+        t->n > 0 ? t->hits[t->n - 1].number + 1 : t->until, t->n > 0 || t->until > t->low, next_time(t), t->on, t->behind, t->since_ms,
+        t->whole_ms};
     sched_log_part_add(t->shard, numbers, FOUND_NR, pr_buf_slice(&t->items), out);
 }
 
@@ -231,11 +239,11 @@ static struct found *newest_found(struct found *all, uint32_t n)
 }
 
 /* A shard that is missing keeps its place, but does not keep the search going. */
-static void write_page(const struct wanted *w, const struct log_parts *parts, struct pr_buf *out)
+static void write_page(const struct wanted *w, const struct pr_http_request *req, const struct log_parts *parts, struct pr_buf *out)
 {
     struct event_position at = w->from;
     struct found *all = pr_calloc(at.n, sizeof *all), *f;
-    uint64_t since_ms = 0;
+    uint64_t since_ms = 0, whole_ms = 0;
     bool on = false, behind = false;
     for (uint32_t i = 0; i < at.n; i++) {
         all[i].rest = sched_log_part_open(parts->of[i], all[i].numbers, FOUND_NR);
@@ -243,6 +251,7 @@ static void write_page(const struct wanted *w, const struct log_parts *parts, st
         on = on || all[i].numbers[FOUND_ON] != 0 || pr_bits_has(&parts->missing, i);
         behind = behind || all[i].numbers[FOUND_BEHIND] != 0 || pr_bits_has(&parts->missing, i);
         since_ms = PR_MAX(since_ms, all[i].numbers[FOUND_SINCE_MS]);
+        whole_ms = PR_MAX(whole_ms, all[i].numbers[FOUND_WHOLE_MS]);
     }
     pr_json(out, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY(w->mail != NULL ? "mail" : "events"));
     for (uint32_t i = 0; (f = newest_found(all, at.n)) != NULL && f->next.number != 0 && i < w->limit; i++) {
@@ -252,6 +261,7 @@ static void write_page(const struct wanted *w, const struct log_parts *parts, st
     pr_json(out, J_CLOSE_ARRAY, J_BOOL("on", on), J_BOOL("behind", behind), J_UINT("since_ms", since_ms),
             J_UINT("searched_ms", f == NULL ? since_ms : found_time(f)));
     sched_log_write_missing(&parts->missing, out);
+    sched_log_write_aged(w->node, req, &w->filter, whole_ms, out);
     size_t begin = pr_json_begin_string(out, "next");
     for (uint32_t i = 0; i < at.n; i++)
         if (!pr_bits_has(&parts->missing, i))
@@ -283,7 +293,7 @@ static void answer(struct wanted *w, const struct pr_http_request *req, struct p
     struct pr_slice target = w->mail != NULL ? pr_http_target(req) : (struct pr_slice){0};
     int rc = sched_log_parts_read(w->node, req, target, reader, shards, &parts);
     if (rc == 0)
-        write_page(w, &parts, &out->body);
+        write_page(w, req, &parts, &out->body);
     if (rc == 0 && w->mail != NULL)
         rc = add_context(w, req, &out->body);
     if (rc == 0)

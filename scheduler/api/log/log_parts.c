@@ -3,6 +3,7 @@
 #include "common/base/json.h"
 #include "scheduler/api/api.h"
 #include "scheduler/shard/shard_damage.h"
+#include "scheduler/stats/reported.h"
 
 enum { LAG_MAX = 1000 /* log entries by which a follower may be behind while mail flows */ };
 
@@ -56,6 +57,13 @@ static void take(struct pr_slice in, struct log_parts *p)
             p->of[shard] = part;
             pr_bits_add(&p->have, shard);
         }
+}
+
+bool sched_log_is_repeat(struct shard *s, const struct event *e)
+{
+    const bool is_report =
+        e->kind == MAIL_EVENT_BOUNCED_LATER || e->kind == MAIL_EVENT_COMPLAINED || e->kind == MAIL_EVENT_UNSUBSCRIBED;
+    return is_report && sched_stats_reported(sched_shard_stage(s), sched_shard_event_index(s), e).before;
 }
 
 /* ---- who reads them ---- */

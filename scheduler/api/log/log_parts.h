@@ -6,6 +6,7 @@
 #define PR_SCHEDULER_API_LOG_PARTS_H
 
 #include "scheduler/api/gather.h"
+#include "scheduler/storage/queue/event.h"
 
 struct log_reader {
     /* Calls sched_log_part_add for each of these shards that it can read. All have a replica here. */
@@ -35,6 +36,8 @@ void sched_log_parts_fini(struct log_parts *p);
 /* Appends the member "missing_shards", unless there are none. */
 void sched_log_write_missing(const struct pr_bits *missing, struct pr_buf *b);
 
+/* True for a report that the statistics ignore, because the log has an earlier one for the same recipient. */
+bool sched_log_is_repeat(struct shard *s, const struct event *e);
 /* The replica here may lack more than the last moments. */
 bool sched_log_is_behind(struct node *n, uint32_t shard);
 /* It has a number for each home at least, and may be older or newer than this node's record. */

@@ -225,7 +225,7 @@ void sched_api_stats_backoffs(void *data, const struct pr_http_request *req, str
         covers = read_current(&h, n, of.now_s);
     else if (rc == 0)
         rc = read_history(&h, zero, &of, &covers);
-    sched_stats_answer_begin(&covers, &out->body);
+    sched_stats_answer_begin(n, &covers, &out->body);
     pr_json(&out->body, J_OPEN_ARRAY("backoffs"));
     for (size_t i = h.n; i-- > 0;)
         write_span(&h.spans[i], &out->body);

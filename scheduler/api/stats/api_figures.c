@@ -121,10 +121,10 @@ static void write_series(const struct stats_point *points, size_t n, struct pr_b
     pr_json(b, J_CLOSE_OBJECT);
 }
 
-static void write_json(const struct asked *a, const struct stats_result *r, struct pr_buf *b)
+static void write_json(struct node *n, const struct asked *a, const struct stats_result *r, struct pr_buf *b)
 {
     uint64_t step_s = a->q.series ? sched_stats_period_s(a->q.step) : r->covers.to_s - r->covers.from_s;
-    sched_stats_answer_begin(&r->covers, b);
+    sched_stats_answer_begin(n, &r->covers, b);
     pr_json(b, J_STR("step", step_names[a->q.series ? (size_t)a->q.step : STEP_ALL]), J_UINT("step_s", step_s),
             J_OPEN_ARRAY("group"));
     for (size_t i = 0; i < a->n_groups; i++)
@@ -211,7 +211,7 @@ void sched_api_stats(void *data, const struct pr_http_request *req, struct pr_ht
         out->content_type = "text/csv; charset=utf-8";
         write_csv(&a, &r, &out->body);
     } else {
-        write_json(&a, &r, &out->body);
+        write_json(data, &a, &r, &out->body);
     }
     sched_stats_result_fini(&r);
 }

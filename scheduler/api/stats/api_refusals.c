@@ -39,8 +39,8 @@ static void write_refusal(const struct pr_map *texts, const struct stats_row *ro
                         J_UINT("last", n[STATS_LAST])));
 }
 
-static int write_all(struct stage *zero, const struct stats_selection *of, const struct stats_result *r,
-                     struct pr_buf *b)
+static int write_all(struct node *node, struct stage *zero, const struct stats_selection *of,
+                     const struct stats_result *r, struct pr_buf *b)
 {
     struct stats_snapshot *snapshot;
     struct pr_buf *buffers = pr_calloc(r->n_rows + 1, sizeof *buffers);
@@ -51,7 +51,7 @@ static int write_all(struct stage *zero, const struct stats_selection *of, const
     int rc = sched_stats_snapshot_open(zero, of, STATS_MINUTE, &snapshot);
     if (rc == 0 && n > SEEKS_MAX)
         rc = read_texts(snapshot, NULL, &texts);
-    sched_stats_answer_begin(&r->covers, b);
+    sched_stats_answer_begin(node, &r->covers, b);
     pr_json(b, J_UINT("groups", r->n_groups), J_OPEN_ARRAY("refusals"));
     for (size_t i = 0; rc == 0 && i < n; i++) {
         rc = n > SEEKS_MAX ? 0 : read_texts(snapshot, r->rows[i], &texts);
@@ -77,7 +77,7 @@ void sched_api_stats_refusals(void *data, const struct pr_http_request *req, str
     q.limit = limit;
     int rc = sched_stats_query(zero, &q, &r);
     if (rc == 0)
-        rc = write_all(zero, &q.of, &r, &out->body);
+        rc = write_all(data, zero, &q.of, &r, &out->body);
     if (rc == PR_EINVAL)
         pr_http_error(out, 400, "bad_query", "refusals are stored by campaign or by source, not by both");
     else if (rc != 0)

@@ -5,6 +5,7 @@
 #include "common/sys/clock.h"
 #include "scheduler/api/limit_rows.h"
 #include "scheduler/api/tenant_access.h"
+#include "scheduler/shard/customers.h"
 
 enum { HOUR_S = 3600, DAY_S = 24 * HOUR_S, BY_MINUTE_S = 6 * HOUR_S, BY_HOUR_S = 31 * DAY_S };
 
@@ -75,8 +76,9 @@ enum stats_tier sched_stats_auto_step(const struct stats_selection *of)
     return PR_MAX(step, sched_stats_finest_tier(of->from_s, of->now_s));
 }
 
-void sched_stats_answer_begin(const struct stats_coverage *c, struct pr_buf *out)
+void sched_stats_answer_begin(struct node *n, const struct stats_coverage *c, struct pr_buf *out)
 {
     pr_json(out, J_OPEN_OBJECT(NULL), J_UINT("from", c->from_s), J_UINT("to", c->to_s), J_BOOL("bounded", c->bounded),
-            J_BOOL("sample_data", c->sample_data), J_UINT("missed_events", c->missed_events));
+            J_BOOL("sample_data", c->sample_data), J_UINT("missed_events", c->missed_events),
+            J_BOOL("behind", n->join != NULL && !sched_customers_are_fresh(n->customers)));
 }

@@ -18,7 +18,7 @@ struct stage *sched_stats_request(struct node *n, const struct pr_http_request *
 /* The step that gives a chart of this range some hundred points. */
 enum stats_tier sched_stats_auto_step(const struct stats_selection *of);
 /* Opens the object of an answer. */
-void sched_stats_answer_begin(const struct stats_coverage *c, struct pr_buf *out);
+void sched_stats_answer_begin(struct node *n, const struct stats_coverage *c, struct pr_buf *out);
 /* For the back-offs in force, which are known without statistics too. */
 bool sched_stats_asks_current(const struct pr_http_request *req);
 
