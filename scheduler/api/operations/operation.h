@@ -45,6 +45,7 @@ struct api_operation {
     bool early;                     /* it can be answered before the queue is open */
     bool steps;                     /* a change that goes to all nodes at once if its body has a cursor */
     bool complete;                  /* the answer of version 1 is not limited to the node's shards */
+    bool names;                     /* its body names a tenant or campaign: see names/known_names.h */
     bool one_node;                  /* in version 1, and with ?node=, its scope is API_NODE */
     const struct api_param *params; /* ended by one without a name; may be NULL */
     const struct merge *merge;

@@ -117,6 +117,16 @@ OP("changeSuspension", "POST", "suspensions", sched_api_suspend, OPERATOR, SHARD
    "Suspend or resume a destination, source, tenant, provider or campaign",
    .complete = true, .merge = &sched_merge_change, .walk = sched_walk_change, .takes = "SuspensionChange",
    .gives = "Changed")
+OP("listCampaigns", "GET", "campaigns", sched_api_campaigns, VIEWER, ANY, "List campaigns with their state",
+   .tenants = true, .gives = "Campaigns",
+   PARAMS(TEXT("tenant", "Tenant name"), TEXT("campaign", "Campaign name"),
+          TEXT("state", "Only those in this state. A page may then be empty and still have a `next`",
+               .words = "scheduled sending suspended cancelled done unknown"),
+          CURSOR, NUMBER("limit", 1, 1000, "Maximum number of results", .usual = 100), INTERNAL("shards"),
+          INTERNAL("since")))
+OP("changeCampaign", "POST", "campaigns", sched_api_campaign_change, OPERATOR, ANY,
+   "Cancel or resume one tenant's campaign, or say that all its mail is submitted",
+   .tenants = true, .takes = "CampaignChange", .gives = "CampaignChanged")
 OP("listOverrides", "GET", "overrides", sched_api_overrides, VIEWER, SHARDS, "List temporary limits",
    .complete = true, .merge = &sched_merge_overrides, .walk = sched_walk_limits, .gives = "Overrides")
 OP("changeOverride", "POST", "overrides", sched_api_override, OPERATOR, SHARDS,
@@ -169,12 +179,14 @@ OP("searchLog", "GET", "log/search", sched_api_log_search, VIEWER, ANY, "Search 
    PARAMS(OF_EVENTS, TEXT("id", "Queue ID"), ROWS("limit", 1000, 200),
           NUMBER("scan", 1, 200000, "Events to examine", .usual = 200000), CURSOR))
 PLAIN("findMail", API_V2 "mail", sched_api_mail, VIEWER, ANY,
-      "Queued, finished and refused mail to an address, and its suppressions",
+      "Queued, finished and refused mail to an address or domain, and an address's suppressions",
       .tenants = true, .early = true, .gives = "FoundMail",
-      PARAMS(TEXT("recipient", "Recipient address", .required = true), TEXT("tenant", "Tenant name"), TIMES,
+      PARAMS(TEXT("recipient", "Recipient address"), TEXT("domain", "Recipient domain, instead"), TEXT("tenant", "Tenant name"), TIMES,
              TEXT("outcome", "Outcome",
                   .words = "queued held refused suppressed deleted expired filtered delivered bounced complained"),
              ROWS("limit", 1000, 200), CURSOR, INTERNAL("shards")))
+PLAIN("checkNames", API_V2 "names", sched_api_names, VIEWER, ANY, "Whether a tenant and a campaign are known",
+      .tenants = true, .gives = "KnownNames", PARAMS(TEXT("tenant", "Tenant name"), TEXT("campaign", "Campaign name")))
 OP("getBalance", "GET", "balance", sched_api_balance, VIEWER, ANY, "Outcomes of all accepted recipients, by tenant",
    .tenants = true, .early = true, .gives = "Balance",
    PARAMS(TEXT("tenant", "Tenant name"), INTERNAL("shards"), INTERNAL("retired")))
