@@ -1,6 +1,6 @@
 /* suspension.h - suspensions by operators, as they are stored: rows of the gate's column family. The row of a
- * destination is in the shard whose gate keeps its limits; all other rows are in shard 0, and copied to every shard.
- * Rows survive a change of leader, but not the end of their time.
+ * destination is in the shard whose gate keeps its limits; all other rows are in shard 0, and copied to every shard. Rows survive a change of
+ * leader, but not the end of their time.
  *
  * A suspension stops either mail, which then waits, or limits of the configuration, which others replace meanwhile;
  * users know the second kind as an override.
@@ -37,8 +37,7 @@ struct suspension {
     struct pr_slice name;
     uint64_t since_ms, until_ms; /* queue time; until UINT64_MAX: no end */
     struct pr_slice by, reason;
-    struct pr_slice
-        limits; /* for limits: the replacements, written like settings of limits[]: "connections=2 rate=10/min" */
+    struct pr_slice limits; /* for limits: the replacements, written like settings of limits[]: "connections=2 rate=10/min" */
 };
 /* The suspension of a tenant or campaign may let some mail pass. Its `limits` then say which. */
 struct suspension_leeway {
@@ -58,8 +57,8 @@ static inline bool sched_suspension_cancels(struct pr_slice limits)
 }
 /* Appends what people call it: "acme", "spring-sale", "spring-sale of acme". */
 void sched_suspension_say(enum suspension_scope scope, struct pr_slice name, struct pr_buf *out);
-/* The guard's suspension of a tenant or campaign has a name of its own, so that an operator's can exist beside it. In
- * rows of 0.3.0 only the author tells them apart. */
+/* The guard's suspension of a tenant or campaign has a name of its own, so that an operator's can exist beside it. In rows
+ * of 0.3.0 only the author tells them apart. */
 #define SUSPENSION_GUARD PR_SLICE_LIT("reputation guard")
 enum suspension_origin { SUSPENSION_BY_OPERATOR, SUSPENSION_BY_GUARD, SUSPENSION_ORIGIN_NR };
 extern const char *const sched_suspension_origins[SUSPENSION_ORIGIN_NR];
@@ -71,10 +70,7 @@ void sched_suspension_read_both(struct stage *stage, struct pr_slice subject, st
                                 struct suspension ret[SUSPENSION_ORIGIN_NR]);
 enum { SUSPENSION_KEPT_MS = 5000 }; /* the row of an expired one stays at least so long */
 /* Tenants and campaigns: the core stops them, and their number has no limit. All others are the gate's. */
-static inline bool sched_suspension_is_of_core(enum suspension_scope scope)
-{
-    return scope == SUSPENSION_TENANT || scope == SUSPENSION_CAMPAIGN;
-}
+static inline bool sched_suspension_is_of_core(enum suspension_scope scope) { return scope == SUSPENSION_TENANT || scope == SUSPENSION_CAMPAIGN; }
 /* "*": all mail. */
 bool sched_suspension_is_all(enum suspension_scope scope, struct pr_slice name);
 /* True if every shard has the row. */
@@ -96,8 +92,7 @@ PR_MUST_USE int sched_suspension_each(struct stage *stage, enum suspension_of of
 /* The same for the gate's. */
 PR_MUST_USE int sched_suspension_each_of_gate(struct stage *stage, enum suspension_of of, suspension_fn fn, void *data);
 /* The same for those with the `of` and `scope` of `like`, whose names begin with its name. */
-PR_MUST_USE int sched_suspension_each_like(struct stage *stage, const struct suspension *like, suspension_fn fn,
-                                           void *data);
+PR_MUST_USE int sched_suspension_each_like(struct stage *stage, const struct suspension *like, suspension_fn fn, void *data);
 
 /* Takes the first setting from *rest, a text as in `limits`. False: there is none. */
 bool sched_suspension_limit_next(struct pr_slice *rest, struct pr_slice *ret_key, struct pr_slice *ret_value);
@@ -110,7 +105,7 @@ struct suspensions {
     bool only_of_gate;
     uint64_t now_ms; /* may be advanced later: expired ones are then no longer found */
     struct pr_arena arena;
-    struct pr_map map;         /* key -> struct suspension */
+    struct pr_map map; /* key -> struct suspension */
     struct suspension **items; /* in the order they were found */
     size_t n, cap;
 };

@@ -9,7 +9,10 @@
 #include "ingress/shell/spool/spool_internal.h"
 #include "ingress/shell/spool/token_lookup.h"
 
-static struct upload *upload_of(struct ing_item *it) { return pr_container_of(it, struct upload, item); }
+static struct upload *upload_of(struct ing_item *it)
+{
+    return pr_container_of(it, struct upload, item);
+}
 
 void ing_batch_add(struct upload *u)
 {
@@ -32,8 +35,7 @@ static void fill_item(struct upload *u, struct pr_arena *arena, struct wire_enqu
         return;
     }
     if (u->meta.tells) {
-        *it = (struct wire_enqueue_item){
-            .token = u->token, .class_ = MAIL_CLASS_TRANSACTIONAL, .heard = pr_buf_slice(&u->meta.bytes)};
+        *it = (struct wire_enqueue_item){.token = u->token, .class_ = MAIL_CLASS_TRANSACTIONAL, .heard = pr_buf_slice(&u->meta.bytes)};
         return;
     }
     if (u->item.asking) {
@@ -137,17 +139,12 @@ void ing_batch_flush(struct spool *sp)
 /* ---- answers ---- */
 
 static const enum ing_answer answers[WIRE_ACK_NR] = {
-    [WIRE_ACK_OK] = ING_ANSWER_OK,
-    [WIRE_ACK_NOT_LEADER] = ING_ANSWER_NOT_LEADER,
-    [WIRE_ACK_BUSY] = ING_ANSWER_BUSY,
-    [WIRE_ACK_FULL] = ING_ANSWER_FULL,
-    [WIRE_ACK_UNKNOWN] = ING_ANSWER_UNKNOWN,
-    [WIRE_ACK_INVALID] = ING_ANSWER_INVALID,
-    [WIRE_ACK_TAKEN] = ING_ANSWER_TAKEN,
-    [WIRE_ACK_ELSEWHERE] = ING_ANSWER_ELSEWHERE,
+    [WIRE_ACK_OK] = ING_ANSWER_OK,           [WIRE_ACK_NOT_LEADER] = ING_ANSWER_NOT_LEADER,
+    [WIRE_ACK_BUSY] = ING_ANSWER_BUSY,       [WIRE_ACK_FULL] = ING_ANSWER_FULL,
+    [WIRE_ACK_UNKNOWN] = ING_ANSWER_UNKNOWN, [WIRE_ACK_INVALID] = ING_ANSWER_INVALID,
+    [WIRE_ACK_TAKEN] = ING_ANSWER_TAKEN,     [WIRE_ACK_ELSEWHERE] = ING_ANSWER_ELSEWHERE,
     [WIRE_ACK_NO_DICTIONARY] = ING_ANSWER_NO_DICTIONARY,
-    [WIRE_ACK_OVER_SHARE] = ING_ANSWER_OVER_SHARE,
-    [WIRE_ACK_QUEUE_LIMIT] = ING_ANSWER_QUEUE_LIMIT,
+    [WIRE_ACK_OVER_SHARE] = ING_ANSWER_OVER_SHARE, [WIRE_ACK_QUEUE_LIMIT] = ING_ANSWER_QUEUE_LIMIT,
     [WIRE_ACK_SLOW_DOWN] = ING_ANSWER_SLOW_DOWN,
     [WIRE_ACK_CANCELLED] = ING_ANSWER_INVALID,
 };
@@ -155,22 +152,17 @@ static const enum ing_answer answers[WIRE_ACK_NR] = {
 static void finish(struct upload *u, enum ing_fate verdict, uint64_t msg_id, enum ing_spool_status if_stored)
 {
     static const enum ing_spool_status statuses[] = {
-        [ING_FATE_STORED] = ING_SPOOL_OK,
-        [ING_FATE_UNAVAILABLE] = ING_SPOOL_UNAVAILABLE,
-        [ING_FATE_FULL] = ING_SPOOL_DISK_FULL,
-        [ING_FATE_INVALID] = ING_SPOOL_INVALID,
-        [ING_FATE_UNKNOWN] = ING_SPOOL_UNKNOWN,
-        [ING_FATE_TAKEN] = ING_SPOOL_TAKEN,
-        [ING_FATE_OVER_SHARE] = ING_SPOOL_OVER_SHARE,
-        [ING_FATE_QUEUE_LIMIT] = ING_SPOOL_QUEUE_LIMIT,
+        [ING_FATE_STORED] = ING_SPOOL_OK,           [ING_FATE_UNAVAILABLE] = ING_SPOOL_UNAVAILABLE,
+        [ING_FATE_FULL] = ING_SPOOL_DISK_FULL,      [ING_FATE_INVALID] = ING_SPOOL_INVALID,
+        [ING_FATE_UNKNOWN] = ING_SPOOL_UNKNOWN,     [ING_FATE_TAKEN] = ING_SPOOL_TAKEN,
+        [ING_FATE_OVER_SHARE] = ING_SPOOL_OVER_SHARE, [ING_FATE_QUEUE_LIMIT] = ING_SPOOL_QUEUE_LIMIT,
     };
     ing_shares_hear(u, statuses[verdict]);
     if (verdict != ING_FATE_WAIT)
         ing_upload_finish(u, verdict == ING_FATE_STORED ? if_stored : statuses[verdict], msg_id);
 }
 
-/* If an answer was lost, the queue may know the message from this very upload. Its id begins with the time of storing.
- */
+/* If an answer was lost, the queue may know the message from this very upload. Its id begins with the time of storing. */
 static bool was_imported_before(const struct upload *u, const struct wire_enqueue_ack_item *a)
 {
     enum { ID_TIME_SHIFT = 22, CLOCKS_DIFFER_MS = 5000 };

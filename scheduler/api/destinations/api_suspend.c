@@ -1,21 +1,20 @@
 /* GET and POST /api/v1/suspensions, and /api/v1/overrides for those of limits. A suspension is an object with its
  * `scope`, and its name in the member of that name: {"scope": "tenant", "tenant": "acme", ...}. Each node counts only
  * the shards that it leads, because released clients ask all nodes and add up. What concerns all shards is written
- * to shard 0 first, from where the others copy it by themselves (shard_copies.c); the answer is what says that they
- * have it. */
+ * to shard 0 first, from where the others copy it by themselves (shard_copies.c); the answer is what says that they have it. */
 #include <inttypes.h>
 #include <jansson.h>
 
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/base/scan.h"
-#include "common/conf/delivery/site.h"
-#include "common/conf/delivery/transport.h"
 #include "common/conf/load.h"
+#include "common/conf/delivery/site.h"
 #include "common/json/tree.h"
 #include "common/mail/address.h"
 #include "common/mail/site.h"
 #include "common/sys/clock.h"
+#include "common/conf/delivery/transport.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/destinations/resolve.h"
 #include "scheduler/api/in_force.h"
@@ -43,8 +42,7 @@ void sched_api_write_suspension(const struct suspension *x, struct pr_buf *b)
     struct pr_slice name = sched_suspension_subject(x->name);
     pr_json(b, J_OPEN_OBJECT(NULL), J_STR("scope", scope), J_SLICE(scope, campaign ? pr_mail_campaign_of(name) : name),
             J_IF(campaign, J_SLICE_IF("tenant", pr_mail_tenant_of(name))), J_UINT("since_ms", x->since_ms),
-            J_OR_NULL(x->until_ms != UINT64_MAX, J_UINT("until_ms", x->until_ms)), J_SLICE("by", x->by),
-            J_SLICE("reason", x->reason),
+            J_OR_NULL(x->until_ms != UINT64_MAX, J_UINT("until_ms", x->until_ms)), J_SLICE("by", x->by), J_SLICE("reason", x->reason),
             J_IF(sched_suspension_origin(x) == SUSPENSION_BY_GUARD, J_STR("origin", "guard")));
     if (x->of == SUSPENSION_OF_LIMITS)
         write_limits(x->limits, b);
@@ -67,8 +65,7 @@ int sched_api_suspensions_read(struct node *n, enum suspension_of of, struct sus
     return sched_api_known_suspensions(n, ret, &unread);
 }
 
-static void list(struct node *n, enum suspension_of of, const char *name, const struct pr_http_request *req,
-                 struct pr_http_response *out)
+static void list(struct node *n, enum suspension_of of, const char *name, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct suspensions l;
     int rc = sched_api_suspensions_read(n, of, &l);
@@ -114,7 +111,7 @@ struct wish {
 
 /* The names used for each kind. */
 static const struct kind {
-    const char *begin, *end;         /* actions */
+    const char *begin, *end; /* actions */
     const char *begin_act, *end_act; /* in the audit log */
     const char *too_many;
 } kinds[SUSPENSION_OF_NR] = {
@@ -138,23 +135,19 @@ static void refuse_name(const char *text, struct pr_http_response *out)
         pr_http_error(out, 400, "bad_destination", "destination must be a domain, a next hop as in routes, or \"*\"");
 }
 
-/* The names of providers and sites look like destinations, but are some only with settings about mail exchangers. What
- * is said of them otherwise would have no effect. */
+/* The names of providers and sites look like destinations, but are some only with settings about mail exchangers. What is
+ * said of them otherwise would have no effect. */
 static bool is_idle_name(const struct pr_config *c, struct pr_slice name, struct pr_http_response *out)
 {
     bool site = pr_mail_is_site(name);
     if (site ? strcmp(pr_config_limit(c, name)->destination, "*") != 0
-             : pr_config_has_sites(c) || pr_config_provider_named(c, name) == NULL ||
-                   pr_config_provider(c, name) != NULL)
+             : pr_config_has_sites(c) || pr_config_provider_named(c, name) == NULL || pr_config_provider(c, name) != NULL)
         return false;
     if (site)
-        pr_http_error(out, 400, "bad_destination",
-                      "%.*s is not a destination, because limits has no entry for mx:*: name the domains",
-                      PR_SLICE_ARG(name));
+        pr_http_error(out, 400, "bad_destination", "%.*s is not a destination, because limits has no entry for mx:*: name the domains", PR_SLICE_ARG(name));
     else
         pr_http_error(out, 400, "bad_destination",
-                      "%.*s is a provider: its domains are the destinations. `postrider provider` suspends all of "
-                      "them, or sets limits for each",
+                      "%.*s is a provider: its domains are the destinations. `postrider provider` suspends all of them, or sets limits for each",
                       PR_SLICE_ARG(name));
     return true;
 }
@@ -195,9 +188,8 @@ static int refuse_routed(struct node *n, const char *text, struct pr_slice name,
     struct pr_slice goes = pr_buf_slice(&way);
     bool hosted = by == RESOLVED_HOSTED, routed = hosted || by == RESOLVED_ROUTE;
     if (routed)
-        pr_http_error(out, 409, "routed", "mail for %s is sent through %.*s (%s)%s: use that name", text,
-                      PR_SLICE_ARG(goes), hosted ? "ingress.hosted.route" : "routes",
-                      pr_config_has_transports(c) ? ", unless a transport takes it elsewhere" : "");
+        pr_http_error(out, 409, "routed", "mail for %s is sent through %.*s (%s)%s: use that name", text, PR_SLICE_ARG(goes),
+                      hosted ? "ingress.hosted.route" : "routes", pr_config_has_transports(c) ? ", unless a transport takes it elsewhere" : "");
     pr_config_unref(c);
     pr_buf_fini(&way);
     return routed ? PR_ECONFLICT : 0;
@@ -245,14 +237,12 @@ static int refuse_routed_provider(struct node *n, const struct pr_config *c, con
 static bool is_listed(struct node *n, const char *text, const struct wish *w)
 {
     struct suspensions l;
-    bool listed = sched_api_suspensions_read(n, w->of, &l) == 0 &&
-                  sched_suspensions_find(&l, w->scope, pr_slice_str(text)) != NULL;
+    bool listed = sched_api_suspensions_read(n, w->of, &l) == 0 && sched_suspensions_find(&l, w->scope, pr_slice_str(text)) != NULL;
     sched_suspensions_fini(&l);
     return listed;
 }
 
-static int check_destination(struct node *n, const struct pr_config *c, const char *text, struct wish *w,
-                             struct pr_http_response *out)
+static int check_destination(struct node *n, const struct pr_config *c, const char *text, struct wish *w, struct pr_http_response *out)
 {
     struct pr_buf name = {0};
     int rc = PR_EPARSE;
@@ -260,9 +250,8 @@ static int check_destination(struct node *n, const struct pr_config *c, const ch
         pr_buf_str(&name, text);
         rc = 0;
     } else if (strcmp(text, "*") == 0 && w->of == SUSPENSION_OF_LIMITS)
-        pr_http_error(out, 400, "bad_destination",
-                      "limits can be replaced only for a single destination: change those of all "
-                      "destinations in the configuration");
+        pr_http_error(out, 400, "bad_destination", "limits can be replaced only for a single destination: change those of all "
+                                                   "destinations in the configuration");
     else
         rc = sched_api_destination_named(c, text, w->resume, &name, out);
     if (rc == 0 && !w->resume)
@@ -273,10 +262,7 @@ static int check_destination(struct node *n, const struct pr_config *c, const ch
     return rc;
 }
 
-static bool is_name(struct pr_slice text, size_t max)
-{
-    return text.len > 0 && text.len <= max && pr_no_controls(text);
-}
+static bool is_name(struct pr_slice text, size_t max) { return text.len > 0 && text.len <= max && pr_no_controls(text); }
 
 /* Its row must stay until its mail is deleted (scheduler/api/campaigns). */
 static int refuse_cancelled(struct node *n, const struct wish *w, struct pr_http_response *out)
@@ -296,13 +282,10 @@ static int refuse_cancelled(struct node *n, const struct wish *w, struct pr_http
 
 static int check_campaign(struct node *n, json_t *body, struct wish *w, struct pr_http_response *out)
 {
-    struct pr_slice name = pr_slice_str(pr_tree_text(body, "campaign")),
-                    tenant = pr_slice_str(pr_tree_text(body, "tenant"));
+    struct pr_slice name = pr_slice_str(pr_tree_text(body, "campaign")), tenant = pr_slice_str(pr_tree_text(body, "tenant"));
     struct pr_buf both = {0};
-    if (!is_name(name, MAIL_CAMPAIGN_MAX) ||
-        (json_object_get(body, "tenant") != NULL && !is_name(tenant, TENANT_MAX))) {
-        pr_http_error(out, 400, "bad_name",
-                      "the name of a campaign has 1 to %d octets, that of a tenant 1 to %d, without control characters",
+    if (!is_name(name, MAIL_CAMPAIGN_MAX) || (json_object_get(body, "tenant") != NULL && !is_name(tenant, TENANT_MAX))) {
+        pr_http_error(out, 400, "bad_name", "the name of a campaign has 1 to %d octets, that of a tenant 1 to %d, without control characters",
                       MAIL_CAMPAIGN_MAX, TENANT_MAX);
         return PR_EPARSE;
     }
@@ -317,14 +300,13 @@ static int check_name(struct node *n, const struct pr_config *c, const char *tex
     struct pr_slice name = pr_slice_str(text);
     if (w->scope == SUSPENSION_DESTINATION)
         return check_destination(n, c, text, w, out);
-    const struct pr_conf_provider *provider =
-        w->scope == SUSPENSION_PROVIDER ? pr_config_provider_named(c, name) : NULL;
+    const struct pr_conf_provider *provider = w->scope == SUSPENSION_PROVIDER ? pr_config_provider_named(c, name) : NULL;
     bool known = w->scope == SUSPENSION_SOURCE     ? pr_config_source_named(c, name) != NULL
                  : w->scope == SUSPENSION_PROVIDER ? provider != NULL
                                                    : w->resume || strcmp(text, "*") != 0;
     if (name.len == 0 || name.len > SUSPENSION_NAME_MAX || sched_suspension_subject(name).len != name.len) {
-        pr_http_error(out, 400, "bad_name", "the name of a %s has 1 to %d characters",
-                      sched_suspension_scopes[w->scope], SUSPENSION_NAME_MAX);
+        pr_http_error(out, 400, "bad_name", "the name of a %s has 1 to %d characters", sched_suspension_scopes[w->scope],
+                      SUSPENSION_NAME_MAX);
         return PR_EPARSE;
     }
     if (!known && w->scope == SUSPENSION_TENANT) {
@@ -355,9 +337,7 @@ static int read_scope(json_t *body, struct wish *w, struct pr_http_response *out
         named--; /* whose campaign it is */
     if (named == 1 && (!limits || w->scope == SUSPENSION_DESTINATION || w->scope == SUSPENSION_PROVIDER))
         return 0;
-    pr_http_error(out, 400, "bad_scope",
-                  limits ? "name one destination or provider"
-                         : "name one destination, source, tenant, provider or campaign");
+    pr_http_error(out, 400, "bad_scope", limits ? "name one destination or provider" : "name one destination, source, tenant, provider or campaign");
     return PR_EPARSE;
 }
 
@@ -369,7 +349,7 @@ static int read_limits(json_t *limits, struct wish *w, struct pr_http_response *
     const char *key;
     json_t *value;
     int rc = 0;
-    json_object_foreach (limits, key, value) {
+    json_object_foreach(limits, key, value) {
         pr_buf_clear(&text);
         if (json_is_integer(value))
             pr_buf_printf(&text, "%lld", (long long)json_integer_value(value));
@@ -383,9 +363,7 @@ static int read_limits(json_t *limits, struct wish *w, struct pr_http_response *
     }
     if (rc == 0 && all.len == 0) {
         rc = PR_EPARSE;
-        pr_buf_str(
-            &problem,
-            "limits has none: an object with settings of limits[], like {\"connections\": 2, \"rate\": \"10/min\"}");
+        pr_buf_str(&problem, "limits has none: an object with settings of limits[], like {\"connections\": 2, \"rate\": \"10/min\"}");
     }
     if (rc != 0)
         pr_http_error(out, 400, "bad_limits", "%s", pr_buf_cstr(&problem));
@@ -401,8 +379,7 @@ static int read_time(json_t *seconds, struct wish *w, struct pr_http_response *o
 {
     if (seconds != NULL && !json_is_null(seconds) &&
         (!json_is_integer(seconds) || json_integer_value(seconds) <= 0 || json_integer_value(seconds) > FOR_MAX_S)) {
-        pr_http_error(out, 400, "bad_time",
-                      "for_s must be a number of seconds up to %lld (ten years), or null for no end", FOR_MAX_S);
+        pr_http_error(out, 400, "bad_time", "for_s must be a number of seconds up to %lld (ten years), or null for no end", FOR_MAX_S);
         return PR_EPARSE;
     }
     w->for_ms = json_is_integer(seconds) ? (uint64_t)json_integer_value(seconds) * 1000 : UINT64_MAX;
@@ -436,19 +413,16 @@ static int read_wish(struct node *n, enum suspension_of of, json_t *body, struct
     return rc;
 }
 
-/* A resume ends one suspension of a tenant or campaign: unless it names the origin, the operator's if there is one.
- * Clients send it to every node, and the second must not go on to end the guard's. So the first leaves an expired row
- * behind. */
+/* A resume ends one suspension of a tenant or campaign: unless it names the origin, the operator's if there is one. Clients send
+ * it to every node, and the second must not go on to end the guard's. So the first leaves an expired row behind. */
 static int choose_origin(struct node *n, json_t *body, struct wish *w, struct pr_http_response *out)
 {
     struct suspension both[SUSPENSION_ORIGIN_NR], *own = &both[SUSPENSION_BY_OPERATOR];
     struct pr_arena arena = {0};
-    size_t origin =
-        pr_name_index(pr_slice_str(pr_tree_text(body, "origin")), sched_suspension_origins, SUSPENSION_ORIGIN_NR);
+    size_t origin = pr_name_index(pr_slice_str(pr_tree_text(body, "origin")), sched_suspension_origins, SUSPENSION_ORIGIN_NR);
     bool applies = w->resume && sched_suspension_is_of_core(w->scope), named = json_object_get(body, "origin") != NULL;
     if (named && (!applies || origin == SUSPENSION_ORIGIN_NR)) {
-        pr_http_error(out, 400, "bad_origin",
-                      "origin must be operator or guard, and is only for resuming a tenant or campaign");
+        pr_http_error(out, 400, "bad_origin", "origin must be operator or guard, and is only for resuming a tenant or campaign");
         return PR_EPARSE;
     }
     if (!applies || !sched_replicas_has(&n->replicas, 0))
@@ -497,22 +471,14 @@ static int edit_original(struct node *n, const struct wish *w, const char *by, s
     struct pr_arena arena = {0};
     if (n->join != NULL && sched_api_leader_of(n, 0) == 0)
         return 0;
-    const struct suspension x = {w->of,
-                                 w->scope,
-                                 pr_slice_str(w->name),
-                                 0,
-                                 w->resume ? 0 : w->for_ms,
-                                 pr_slice_str(by),
-                                 pr_slice_str(w->reason),
+    const struct suspension x = {w->of, w->scope, pr_slice_str(w->name), 0, w->resume ? 0 : w->for_ms, pr_slice_str(by), pr_slice_str(w->reason),
                                  pr_slice_str(w->limits)};
     const struct pr_row row = sched_suspension_row(&x, w->resume && !w->leaves_row, &arena);
-    struct write *write =
-        sched_write_start(n->writes, &(struct write_wish){.row = &row, .timeout_ms = API_TIMEOUT_MS / 2});
+    struct write *write = sched_write_start(n->writes, &(struct write_wish){.row = &row, .timeout_ms = API_TIMEOUT_MS / 2});
     int rc = sched_api_wait_while_led(n, 0, write, ELECTION_MS, &ret->index);
     bool here = sched_api_holds(n, 0);
     ret->shards += rc == 0 && here;
-    ret->changed += rc == 0 && (here || w->resume) &&
-                    sched_write_changed(write); /* a row is removed by the first node that is asked */
+    ret->changed += rc == 0 && (here || w->resume) && sched_write_changed(write); /* a row is removed by the first node that is asked */
     sched_write_free(write);
     pr_arena_fini(&arena);
     return n->join != NULL && (rc == PR_ENOTLEADER || (rc == PR_ETIMEOUT && !here)) ? 0 : rc;
@@ -561,10 +527,7 @@ static int api_suspend_look(struct node *n, const struct wish *w, struct done *r
     for (uint32_t s = 0; s < n->replicas.end; s++)
         ret->of += concerns(n, w, s);
     ret->shards = ret->of;
-    ret->changed =
-        !w->resume || (!w->ends_nothing && sched_suspensions_find(&l, w->scope, pr_slice_str(w->name)) != NULL)
-            ? ret->of
-            : 0;
+    ret->changed = !w->resume || (!w->ends_nothing && sched_suspensions_find(&l, w->scope, pr_slice_str(w->name)) != NULL) ? ret->of : 0;
     sched_suspensions_fini(&l);
     return rc;
 }
@@ -637,10 +600,9 @@ static void audit(struct node *n, const struct pr_http_request *req, const struc
     pr_buf_fini(&target);
 }
 
-/* A client of version 1 may ask only this node, so the one that keeps the destination is told too. If the client asks
- * that one as well, a suspension is counted there, but its end can only be counted here. */
-static void tell_keeper(struct node *n, const struct pr_http_request *req, const struct wish *w,
-                        struct pr_http_response *out)
+/* A client of version 1 may ask only this node, so the one that keeps the destination is told too. If the client asks that one
+ * as well, a suspension is counted there, but its end can only be counted here. */
+static void tell_keeper(struct node *n, const struct pr_http_request *req, const struct wish *w, struct pr_http_response *out)
 {
     struct pr_http_response theirs = {0};
     sched_forward_to_leader(n, pr_wire_gate_shard(pr_slice_str(w->name), n->replicas.homes), req, &theirs);
@@ -658,13 +620,11 @@ static void tell_keeper(struct node *n, const struct pr_http_request *req, const
 
 static bool may_be_only_one_asked(const struct pr_http_request *req)
 {
-    return pr_slice_starts(pr_http_path(req), PR_SLICE_LIT(API_V1)) && pr_http_query(req, "node") == NULL &&
-           pr_http_header(req, PR_HTTP_FOR_NODE) == NULL;
+    return pr_slice_starts(pr_http_path(req), PR_SLICE_LIT(API_V1)) && pr_http_query(req, "node") == NULL && pr_http_header(req, PR_HTTP_FOR_NODE) == NULL;
 }
 
 /* Read `before` first, because afterwards it would have the new values. */
-static void answer(struct node *n, const struct pr_http_request *req, const struct wish *w,
-                   struct pr_http_response *out)
+static void answer(struct node *n, const struct pr_http_request *req, const struct wish *w, struct pr_http_response *out)
 {
     struct sched_api_caller c;
     struct done done = {0};
@@ -691,13 +651,11 @@ static void answer(struct node *n, const struct pr_http_request *req, const stru
     /* Do not log when nothing changed: this node leads none of the shards, or there was nothing to end. */
     if (!w->dry_run && (rc != 0 || done.changed > 0 || (done.index != 0 && !w->resume)))
         audit(n, req, w, out->status);
-    if (rc == 0 && done.shards < done.of && !sched_suspension_is_everywhere(w->scope, pr_slice_str(w->name)) &&
-        may_be_only_one_asked(req))
+    if (rc == 0 && done.shards < done.of && !sched_suspension_is_everywhere(w->scope, pr_slice_str(w->name)) && may_be_only_one_asked(req))
         tell_keeper(n, req, w, out);
 }
 
-static void change(struct node *n, enum suspension_of of, const struct pr_http_request *req,
-                   struct pr_http_response *out)
+static void change(struct node *n, enum suspension_of of, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct wish w = {.name = NULL};
     json_t *body = sched_api_read_json(

@@ -1,8 +1,7 @@
 /* Suspensions by operators, stored as rows of the shard (suspension.h). The leader passes them to the parts that apply
  * them. Its gate gets destinations, sources and providers: lanes get no connections there, and the core sends no jobs
- * (shard_stops.h). Its core gets tenants and campaigns. Flows of a suspended source use another one of their pool, if
- * there is one. Nothing is written for the waiting mail itself. The gate also gets the overrides of limits, always the
- * complete list.
+ * (shard_stops.h). Its core gets tenants and campaigns. Flows of a suspended source use another one of their pool, if there is one. Nothing is
+ * written for the waiting mail itself. The gate also gets the overrides of limits, always the complete list.
  *
  * Rows use the queue's time, so a suspension does not end early when a clock is changed, or another leader's clock
  * differs. */
@@ -79,8 +78,7 @@ static void stop_tenant(struct shard *s, struct pr_slice tenant, uint64_t until_
     if (until_ms <= now.wall.ms)
         sched_resume_tenant(s->sched, now, tenant);
     else
-        sched_restrain_tenant(s->sched, now, tenant, end_of(s, until_ms),
-                              (struct sched_leeway){l.transactional, l.rate.count, l.rate.per_ms});
+        sched_restrain_tenant(s->sched, now, tenant, end_of(s, until_ms), (struct sched_leeway){l.transactional, l.rate.count, l.rate.per_ms});
     sched_take_back_stopped(s);
 }
 
@@ -124,8 +122,7 @@ static bool delete_if_over(void *data, const struct suspension *x)
     return true;
 }
 
-/* Also removes expired rows, which have no effect any more. The copies of a tenant's or campaign's go with their
- * original. */
+/* Also removes expired rows, which have no effect any more. The copies of a tenant's or campaign's go with their original. */
 static bool has_room(struct shard *s, const struct admin_request *r)
 {
     struct gather g = {.shard = s, .now_ms = sched_shard_now(s).wall.ms};
@@ -146,9 +143,7 @@ static void put_in_force(struct shard *s, const struct admin_request *r)
 {
     struct pr_slice name = pr_slice_str(r->destination);
     uint64_t now_ms = sched_shard_now(s).wall.ms;
-    uint64_t until_ms = r->action != ADMIN_SUSPEND           ? 0
-                        : r->suspension.for_ms == UINT64_MAX ? UINT64_MAX
-                                                             : now_ms + r->suspension.for_ms;
+    uint64_t until_ms = r->action != ADMIN_SUSPEND ? 0 : r->suspension.for_ms == UINT64_MAX ? UINT64_MAX : now_ms + r->suspension.for_ms;
     if (r->suspension.of == SUSPENSION_OF_MAIL && sched_suspension_is_of_core(r->suspension.scope)) {
         stop_tenant(s, name, until_ms, pr_slice_str(r->suspension.limits));
         sched_shard_cancels_note(s, name,
@@ -195,20 +190,13 @@ static void change_tag(struct shard *s)
 
 int sched_shard_suspend_propose(struct shard *s, struct admin_request *r)
 {
-    static const struct waiter_ops ops = {
-        .size = sizeof(struct admin_request *), .applied = row_applied, .ended = row_ended};
+    static const struct waiter_ops ops = {.size = sizeof(struct admin_request *), .applied = row_applied, .ended = row_ended};
     uint64_t now_ms = sched_shard_now(s).wall.ms;
-    struct suspension x = {r->suspension.of,
-                           r->suspension.scope,
-                           pr_slice_str(r->destination),
-                           now_ms - PR_MIN(r->suspension.age_ms, now_ms),
-                           r->suspension.for_ms == UINT64_MAX ? UINT64_MAX : now_ms + r->suspension.for_ms,
-                           pr_slice_str(r->by),
-                           pr_slice_str(r->reason),
+    struct suspension x = {r->suspension.of, r->suspension.scope, pr_slice_str(r->destination), now_ms - PR_MIN(r->suspension.age_ms, now_ms),
+                           r->suspension.for_ms == UINT64_MAX ? UINT64_MAX : now_ms + r->suspension.for_ms, pr_slice_str(r->by), pr_slice_str(r->reason),
                            pr_slice_str(r->suspension.limits)};
     /* Suspending all mail once more must not start the webhooks of a restored queue. */
-    const enum stale_cause stale =
-        sched_suspension_is_all(x.scope, x.name) ? sched_stale_cause_in(s->stage) : STALE_NONE;
+    const enum stale_cause stale = sched_suspension_is_all(x.scope, x.name) ? sched_stale_cause_in(s->stage) : STALE_NONE;
     if (stale != STALE_NONE)
         x.by = sched_stale_suspension(stale, "").by;
     const struct pr_row row = sched_suspension_row(&x, r->action != ADMIN_SUSPEND, &s->turn);
@@ -224,8 +212,7 @@ int sched_shard_suspend_propose(struct shard *s, struct admin_request *r)
 /* 0.3.0 stored the guard's suspension under the name that an operator's is about to take. */
 static void move_guards_aside(struct shard *s, const struct admin_request *r)
 {
-    struct suspension x = {.scope = r->suspension.scope,
-                           .name = sched_suspension_subject(pr_slice_str(r->destination))};
+    struct suspension x = {.scope = r->suspension.scope, .name = sched_suspension_subject(pr_slice_str(r->destination))};
     if (s->o.id != 0 || r->action != ADMIN_SUSPEND || pr_slice_eq(SUSPENSION_GUARD, pr_slice_str(r->by)) ||
         sched_suspension_read(s->stage, &x, &s->turn) != 0 || sched_suspension_origin(&x) != SUSPENSION_BY_GUARD)
         return;
@@ -257,12 +244,11 @@ static char *text_of(struct pr_slice text) { return text.len == 0 ? pr_strdup(""
 
 static struct admin_request *fill(struct admin_request *r, const struct suspension *x, uint64_t now_ms)
 {
-    r->suspension = (struct admin_suspension){
-        .of = x->of,
-        .scope = x->scope,
-        .for_ms = x->until_ms == UINT64_MAX ? UINT64_MAX : x->until_ms - PR_MIN(now_ms, x->until_ms),
-        .age_ms = now_ms - PR_MIN(x->since_ms, now_ms),
-        .limits = text_of(x->limits)};
+    r->suspension = (struct admin_suspension){.of = x->of,
+                                              .scope = x->scope,
+                                              .for_ms = x->until_ms == UINT64_MAX ? UINT64_MAX : x->until_ms - PR_MIN(now_ms, x->until_ms),
+                                              .age_ms = now_ms - PR_MIN(x->since_ms, now_ms),
+                                              .limits = text_of(x->limits)};
     r->destination = text_of(x->name);
     r->by = text_of(x->by);
     r->reason = text_of(x->reason);
@@ -277,13 +263,11 @@ struct admin_request *sched_shard_suspend_request(enum admin_action action, cons
 bool sched_shard_suspend_write(struct shard *s, struct admin_request *r, const struct pr_row *row)
 {
     struct suspension x = {.until_ms = 0};
-    if ((row->gone ? sched_suspension_decode_key(row->key, &x) : sched_suspension_decode(row->key, row->bytes, &x)) !=
-        0)
+    if ((row->gone ? sched_suspension_decode_key(row->key, &x) : sched_suspension_decode(row->key, row->bytes, &x)) != 0)
         return false;
     r->action = row->gone ? ADMIN_RESUME : ADMIN_SUSPEND;
     sched_shard_suspend_edit(s, fill(r, &x, x.since_ms));
     return true;
 }
 
-const struct shard_part sched_shard_suspend_part = {SHARD_STATE(suspend), .take_over = stop_tenants,
-                                                    .turn = sched_shard_suspend_follow};
+const struct shard_part sched_shard_suspend_part = {SHARD_STATE(suspend), .take_over = stop_tenants, .turn = sched_shard_suspend_follow};

@@ -28,11 +28,10 @@
 enum { ISSUE_REFS_MAX = 16 };
 
 static const enum wire_ack_status ack_of[FSM_STATUS_NR] = {
-    [FSM_OK] = WIRE_ACK_OK,         [FSM_DUPLICATE] = WIRE_ACK_OK,
-    [FSM_GONE] = WIRE_ACK_BUSY,     [FSM_STALE] = WIRE_ACK_BUSY,
-    [FSM_HELD] = WIRE_ACK_BUSY,     [FSM_LEASED] = WIRE_ACK_BUSY,
+    [FSM_OK] = WIRE_ACK_OK,       [FSM_DUPLICATE] = WIRE_ACK_OK,    [FSM_GONE] = WIRE_ACK_BUSY,
+    [FSM_STALE] = WIRE_ACK_BUSY,  [FSM_HELD] = WIRE_ACK_BUSY,       [FSM_LEASED] = WIRE_ACK_BUSY,
     [FSM_CONFLICT] = WIRE_ACK_BUSY, [FSM_INVALID] = WIRE_ACK_INVALID,
-    [FSM_TAKEN] = WIRE_ACK_TAKEN,   [FSM_NO_DICTIONARY] = WIRE_ACK_NO_DICTIONARY,
+    [FSM_TAKEN] = WIRE_ACK_TAKEN, [FSM_NO_DICTIONARY] = WIRE_ACK_NO_DICTIONARY,
 };
 
 /* ---- messages ---- */
@@ -88,23 +87,17 @@ static void enqueue_caused(struct shard *s, void *data, const struct fsm_effect 
     sched_issue_done(s->sched, now, &ref, f->status == FSM_OK);
 }
 
-static void enqueue_failed(struct shard *s, void *data, int error)
-{
-    not_stored(s, data, sched_shard_ack_of_error(error), 0);
-}
+static void enqueue_failed(struct shard *s, void *data, int error) { not_stored(s, data, sched_shard_ack_of_error(error), 0); }
 
-static const struct waiter_ops enqueue_ops = {.size = sizeof(struct enqueue_wait),
-                                              .applied = enqueue_applied,
-                                              .caused = enqueue_caused,
-                                              .failed = enqueue_failed};
+static const struct waiter_ops enqueue_ops = {
+    .size = sizeof(struct enqueue_wait), .applied = enqueue_applied, .caused = enqueue_caused, .failed = enqueue_failed};
 
 static enum wire_ack_status refusal(const struct shard *s, const struct wire_enqueue_item *it)
 {
     unsigned level = atomic_load_explicit(&s->admission, memory_order_relaxed);
     if (!s->leading)
         return WIRE_ACK_NOT_LEADER;
-    if (level == SHARD_ADMISSION_OTHER_FULL &&
-        (it->heard.len > 0 || it->kind == MAIL_KIND_CALLOUT || it->body_id != 0 || it->request != 0))
+    if (level == SHARD_ADMISSION_OTHER_FULL && (it->heard.len > 0 || it->kind == MAIL_KIND_CALLOUT || it->body_id != 0 || it->request != 0))
         level = 0;
     if (level >= 4)
         return WIRE_ACK_FULL;
@@ -179,15 +172,15 @@ static bool lacks_content(struct shard *s, const struct wire_enqueue_item *it)
     return p->with.len > 0 && p->dictionary.len == 0 && sched_shard_original(s, p->with, it->body).len == 0;
 }
 
-static void enqueue_item(struct shard *s, const struct shard_asker *asker, const struct wire_enqueue_item *it,
-                         struct pr_shared *large)
+static void enqueue_item(struct shard *s, const struct shard_asker *asker, const struct wire_enqueue_item *it, struct pr_shared *large)
 {
     struct pr_now now = sched_shard_now(s);
     struct cmd_group *groups = pr_arena_zalloc(&s->turn, it->n_groups * sizeof *groups);
     struct enqueue_wait w = {.asker = *asker, .api = it->api, .counted = pr_mail_kind(it->kind)->counted};
     for (size_t g = 0; g < it->n_groups; g++)
-        groups[g] = (struct cmd_group){
-            .domain = it->groups[g].domain, .encoded = it->groups[g].encoded, .n_rcpts = it->groups[g].n_rcpts};
+        groups[g] = (struct cmd_group){.domain = it->groups[g].domain,
+                                       .encoded = it->groups[g].encoded,
+                                       .n_rcpts = it->groups[g].n_rcpts};
     const struct mail_rcpt **originals = NULL;
     size_t n_originals = sched_shard_expand(s, it, groups, &originals);
     enum wire_ack_status no = sched_shard_take_packing(s, &it->packing);
@@ -248,8 +241,7 @@ static bool has_import_key(struct shard *s, const struct wire_enqueue_item *it)
 }
 
 /* A repeat is answered as before, whatever its tenant uses by now. The parts of a large one were not stored again. */
-static void admit_item(struct shard *s, const struct shard_asker *asker, const struct wire_enqueue_item *it,
-                       struct pr_shared *large)
+static void admit_item(struct shard *s, const struct shard_asker *asker, const struct wire_enqueue_item *it, struct pr_shared *large)
 {
     uint64_t first_id = 0;
     sched_shard_notice_queue(s, it->tenant);
@@ -260,12 +252,10 @@ static void admit_item(struct shard *s, const struct shard_asker *asker, const s
     if (status == WIRE_ACK_OK && first_id == 0)
         enqueue_item(s, asker, it, large);
     else
-        sched_shard_acknowledge(s, &(struct shard_asker){asker->peer, asker->token, asker->size_bytes, first_id != 0},
-                                status, first_id);
+        sched_shard_acknowledge(s, &(struct shard_asker){asker->peer, asker->token, asker->size_bytes, first_id != 0}, status, first_id);
 }
 
-void sched_shard_on_enqueue(struct shard *s, const struct peer *from, const struct wire_enqueue *m,
-                            struct pr_shared *large)
+void sched_shard_on_enqueue(struct shard *s, const struct peer *from, const struct wire_enqueue *m, struct pr_shared *large)
 {
     for (size_t i = 0; i < m->n; i++) {
         struct wire_enqueue_item *it = &m->items[i];
@@ -303,27 +293,20 @@ struct part_wait {
 static void answer_part(struct shard *s, const struct part_wait *w, enum wire_ack_status status)
 {
     uint64_t body_id = status == WIRE_ACK_NO_DICTIONARY && w->seq == 0 ? 0 : w->body_id; /* no upload was opened */
-    struct wire_msg m = {
-        .type = WIRE_PART_ACK,
-        .part_ack = {.shard = s->o.id, .token = w->token, .body_id = body_id, .seq = w->seq, .status = status}};
+    struct wire_msg m = {.type = WIRE_PART_ACK,
+                         .part_ack = {.shard = s->o.id, .token = w->token, .body_id = body_id, .seq = w->seq,
+                                      .status = status}};
     sched_shard_settle(&w->charge);
     sched_bus_post_add(sched_shard_out(s), &w->peer, &m);
 }
 
-static void part_applied(struct shard *s, void *data, const struct fsm_effect *f)
-{
-    answer_part(s, data, ack_of[f->status]);
-}
+static void part_applied(struct shard *s, void *data, const struct fsm_effect *f) { answer_part(s, data, ack_of[f->status]); }
 
-static void part_failed(struct shard *s, void *data, int error)
-{
-    answer_part(s, data, sched_shard_ack_of_error(error));
-}
+static void part_failed(struct shard *s, void *data, int error) { answer_part(s, data, sched_shard_ack_of_error(error)); }
 
 void sched_shard_on_part(struct shard *s, const struct peer *from, const struct wire_part *m, struct pr_shared *large)
 {
-    static const struct waiter_ops ops = {
-        .size = sizeof(struct part_wait), .applied = part_applied, .failed = part_failed};
+    static const struct waiter_ops ops = {.size = sizeof(struct part_wait), .applied = part_applied, .failed = part_failed};
     struct pr_now now = sched_shard_now(s);
     struct part_wait w = {.peer = *from, .token = m->token, .body_id = m->body_id, .seq = m->seq};
     struct wire_enqueue_item probe = {.class_ = MAIL_CLASS_NORMAL, .request = sched_shard_owns_key(s, &m->token)};
