@@ -66,9 +66,14 @@ static void test_keys(void **state)
                                                       "notified",
                                                       "audit/1",
                                                       "guard/t",
+                                                      "campaigns-counted",
+                                                      "campaign-submitted/1",
                                                       "\377am",
                                                       "\377at",
                                                       "\377c",
+                                                      "\377ga",
+                                                      "\377gp",
+                                                      "\377gt",
                                                       "\377j",
                                                       "\377k",
                                                       "\377m",
@@ -158,6 +163,11 @@ static void test_values(void **state)
     stored_as(w, (struct pr_row){ROW_BUDGET, S("t"), .budget = {.budget_ms = 1, .period = 2, .spent = 3}},
               S(LE("\1") LE("\2") LE("\3")));
     stored_as(w, (struct pr_row){ROW_GUARD, S("t"), .guard = {.told_ms = 1, .resumed_s = 2}}, S(LE("\1") LE("\2")));
+    struct pr_arena arena = {0};
+    const struct wire_campaign campaign = {1, 2, 3, 4, 5, 6, 7, 8};
+    assert_true(pr_slice_eq(pr_wire_row_encode(&pr_wire_row_campaign, &campaign, &arena),
+                            S("\10\1\20\2\30\3\40\4\50\5\60\6\70\7\100\10")));
+    pr_arena_fini(&arena);
     stored_as(w, (struct pr_row){.kind = ROW_IN_FORCE}, S(""));
     stored_as(w, (struct pr_row){ROW_IN_FORCE, .in_force = {.kind = 1, .home = 2, .home_index = 3, .zero_index = 4}},
               S("\10\1\20\2\30\3\40\4"));
