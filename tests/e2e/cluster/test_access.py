@@ -76,6 +76,7 @@ class Tenant:
             "from": f"shop@{self.name}.example",
             "to": [f"{self.word}@{domain}"],
             "subject": self.word,
+            "campaign": self.word,
             "text": "Hi",
         }
 
@@ -152,6 +153,7 @@ def requests_about(t):
         "GET log": ["log", f"log?tenant={t.name}", f"log?tenant=&tenant={t.name}", "log?shards=3"],
         "GET log/search": [f"log/search?id={t.delivered}", "log/search?domain=dest.example&shards=3"],
         "GET mail": [f"mail?recipient={t.word}@dest.example", f"mail?recipient={address}&tenant={t.name}"],
+        "GET campaigns": ["campaigns", f"campaigns?tenant={t.name}", f"campaigns?campaign={t.word}"],
         "GET balance": ["balance", f"balance?tenant={t.name}"],
         "GET usage": ["usage", f"usage?tenant={t.name}", "usage?cursor=a&month=last"],
         "GET stats": [
@@ -177,6 +179,7 @@ def requests_about(t):
             ("actions?node=*", {"action": "delete", **x})
             for x in ({"ids": [t.waiting]}, *({"filter": f} for f in filters))
         ],
+        "POST campaigns": [("campaigns", {"action": "cancel", "campaign": "any", "tenant": t.name, "new_name": True})],
         "POST suppressions": [
             ("suppressions", {"action": "remove", "addresses": [address]}),
             ("suppressions", {"action": "remove", "addresses": [address], "tenant": t.name}),
@@ -324,8 +327,13 @@ def test_a_tenant_changes_what_is_its_own(c):
         found, cursor = found + [(e["address"], e["tenant"]) for e in page["suppressions"]], page["next"]
     assert sorted(found) == [("innocuous@gone.example", "other"), ("mine@gone.example", "other")]
     assert t.call("GET", "/api/v1/suppressions?cursor=" + "01" * 40)[0] == 400
-    wait_until(lambda: any(e["who"].startswith("tenant other (credential")
-                           for p in c.nodes.values() for e in p.log.events("audit", act="suppress")))
+    wait_until(
+        lambda: any(
+            e["who"].startswith("tenant other (credential")
+            for p in c.nodes.values()
+            for e in p.log.events("audit", act="suppress")
+        )
+    )
     assert not any(secret[-40:] in p.log.text() for p in c.processes.values() for secret in (t.secret, t.hook_secret))
 
 
@@ -437,8 +445,14 @@ def test_warnings_where_tokens_travel_in_clear(box):
         for i in $(seq 600); do "$0" -c "$1" secrets status 2>said && break; sleep 0.1; done; cat said"""
     for name in ("data_dir", "runtime_dir"):
         os.mkdir(box.config[name], 0o700)
-    r = subprocess.run(["unshare", "-rn", "bash", "-c", script, program("postrider"), box.config_path], cwd=box.dir,
-                       capture_output=True, text=True, timeout=200, check=False)
+    r = subprocess.run(
+        ["unshare", "-rn", "bash", "-c", script, program("postrider"), box.config_path],
+        cwd=box.dir,
+        capture_output=True,
+        text=True,
+        timeout=200,
+        check=False,
+    )
     if "unshare:" in r.stderr:
         pytest.skip("no network namespaces")
     assert "tokens of the admin API cross the network in clear" in r.stdout, r

@@ -77,6 +77,7 @@ STATE = {
     "silences": "actOnMessages|flushQueue|clearBackoffs",
     "suspensions": "changeSuspension",
     "overrides": "changeOverride",
+    "campaigns": "actOnMessages|flushQueue|changeSuspension|changeCampaign",
     "rates": "resetRate",
     "suppressions": "changeSuppressions",
     "tenants": ".*Tenant",
@@ -129,6 +130,7 @@ def changes(i):
     return {
         "flushQueue": {"destination": f"d{i}.example"},
         "actOnMessages": {"action": "delete", "filter": {"campaign": f"c{i}"}},
+        "changeCampaign": {"action": "cancel", "campaign": f"never{i}", "tenant": "default", "new_name": True},
         "clearBackoffs": {"action": "forget", "destination": f"d{i}.example"},
         "resetRate": {"reset": f"messages sender s{i}@src.example"},
         "deleteCacheEntry": {"forget": f"screen/192.0.2.{i}"},

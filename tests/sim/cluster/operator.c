@@ -120,6 +120,7 @@ static const struct change {
 } changes[] = {
     {"actOnMessages", NULL, act},
     {"changeSuspension", NULL, suspend_or_resume},
+    {"changeCampaign", "{'action':'cancel','campaign':'unused','tenant':'blog','new_name':true}", NULL},
     {"createErasure", NULL, erase},
     {"deleteTenant", NULL, delete_tenant},
     {"changeCluster", NULL, move_leaders},
