@@ -26,6 +26,7 @@ struct question {
     uint32_t shard;
     uint64_t msg_id;
     bool incomplete; /* some mail could not be counted */
+    struct pr_bits missing;
     uint64_t mixed;  /* rows that may be the campaign's */
 };
 
@@ -89,6 +90,7 @@ static json_t *gather(struct question *q, struct pr_slice names, void (*add)(jso
     for (size_t i = 0; i < g.n; i++)
         add(whole, pr_tree_parse(pr_buf_slice(&g.parts[i]->pending.answer.body)));
     q->incomplete = q->incomplete || !pr_bits_empty(&g.missing);
+    pr_bits_add_all(&q->missing, &g.missing);
     sched_gather_fini(&g);
     pr_buf_fini(&target);
     return whole;
@@ -335,8 +337,10 @@ static void write_answer(struct question *q, struct answer a, struct pr_buf *out
     pr_json_printf(out, "why", "%s%s", for_tenant ? texts->summary : e->why, caveat == NULL ? "" : caveat);
     pr_json(out, J_STR("cure", for_tenant ? "" : cure_of(q, &a)), J_OR_NULL(known, J_UINT("expected_ms", e->latest_ms)),
             J_OR_NULL(bounded, J_UINT("latest_ms", e->latest_ms)),
-            J_UINT("unknown_messages", bounded ? a.unknown : messages), J_IF(a.too_large, J_BOOL("too_large", true)),
-            J_CLOSE_OBJECT, J_END_LINE);
+            J_UINT("unknown_messages", bounded ? a.unknown : messages), J_IF(a.too_large, J_BOOL("too_large", true)));
+    if (!pr_bits_empty(&q->missing))
+        sched_gather_write_shards("missing_shards", &q->missing, out);
+    pr_json(out, J_CLOSE_OBJECT, J_END_LINE);
 }
 
 static void answer(struct question *q, struct pr_http_response *out)
