@@ -19,6 +19,7 @@
 #include "scheduler/api/destinations/resolve.h"
 #include "scheduler/api/in_force.h"
 #include "scheduler/api/limit_rows.h"
+#include "scheduler/api/names/terms.h"
 #include "scheduler/api/routes/routes.h"
 
 enum { TENANT_MAX = 100, ELECTION_MS = 3000 };
@@ -294,13 +295,25 @@ static int check_campaign(struct node *n, json_t *body, struct wish *w, struct p
     return refuse_cancelled(n, w, out);
 }
 
+/* People say "gmail" for google. */
+static const struct pr_conf_provider *provider_named(struct node *n, const struct pr_config *c, struct pr_slice name)
+{
+    const struct pr_conf_provider *p = pr_config_provider_named(c, name);
+    if (p != NULL)
+        return p;
+    struct pr_replies *rules = sched_api_rules(n);
+    p = pr_config_provider_named(c, sched_term_provider(rules, name));
+    pr_replies_free(rules);
+    return p;
+}
+
 static int check_name(struct node *n, const struct pr_config *c, const char *text, struct wish *w,
                       struct pr_http_response *out)
 {
     struct pr_slice name = pr_slice_str(text);
     if (w->scope == SUSPENSION_DESTINATION)
         return check_destination(n, c, text, w, out);
-    const struct pr_conf_provider *provider = w->scope == SUSPENSION_PROVIDER ? pr_config_provider_named(c, name) : NULL;
+    const struct pr_conf_provider *provider = w->scope == SUSPENSION_PROVIDER ? provider_named(n, c, name) : NULL;
     bool known = w->scope == SUSPENSION_SOURCE     ? pr_config_source_named(c, name) != NULL
                  : w->scope == SUSPENSION_PROVIDER ? provider != NULL
                                                    : w->resume || strcmp(text, "*") != 0;
