@@ -24,6 +24,7 @@
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/in_force.h"
+#include "scheduler/api/names/known_names.h"
 #include "scheduler/api/oidc.h"
 #include "scheduler/api/routes/routes.h"
 #include "scheduler/api/shares.h"
@@ -390,6 +391,8 @@ bool sched_api_begin(struct node *n, const struct pr_http_route *route, struct p
 
 static bool is_for_handler(struct node *n, const struct pr_http_request *req, const struct pr_http_route *route, struct pr_http_response *out)
 {
+    if (sched_names_refuse(n, req, sched_operation_of(route), out))
+        return false;
     if (!sched_operation_is_v2(route) || sched_operation_of(route)->scope < API_OWNER)
         return sched_api_begin(n, route, out);
     sched_survey_answer(n, req, route, out);

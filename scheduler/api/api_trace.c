@@ -12,6 +12,7 @@
 #include "common/mail/routing_key.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/names/terms.h"
 #include "scheduler/api/routes/routes.h"
 #include "scheduler/api/tenant_access.h"
 
@@ -378,9 +379,9 @@ void sched_api_history(void *data, const struct pr_http_request *req, struct pr_
     uint64_t total, oldest = n->started_ms;
     struct search q = {
         .recipient = pr_slice_str(pr_http_query(req, "recipient")),
-        .domain = pr_slice_str(pr_http_query(req, "domain")),
+        .domain = sched_term_domain(pr_slice_str(pr_http_query(req, "domain"))),
         .sender = pr_slice_str(pr_http_query(req, "sender")),
-        .message_id = without_brackets(pr_slice_str(pr_http_query(req, "message_id"))),
+        .message_id = without_brackets(sched_term_name(pr_slice_str(pr_http_query(req, "message_id")))),
         .tenant = sched_tenant_asked(req),
         .since_ms = sched_tenant_since_ms(n, req),
         .campaign = pr_slice_str(pr_http_query(req, "campaign")),

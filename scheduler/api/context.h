@@ -92,6 +92,7 @@ struct node {
     struct reputation *_Atomic reputation; /* scheduler/reputation/reputation.h; NULL until the shards run */
     _Atomic uint64_t refusal_logged_ms; /* when a refusal was last logged; monotonic */
     struct traffic *traffic;
+    struct previews *previews; /* queue/previews.h */
     struct pr_config *config;       /* other threads use sched_node_config */
     struct pr_config *first_config; /* as read at start; any thread */
     char *bus_name; /* the name that lanes know */

@@ -29,6 +29,7 @@
 #include "scheduler/domains/key_maker.h"
 #include "scheduler/domains/verifier.h"
 #include "scheduler/api/erasures/api_erasures.h"
+#include "scheduler/api/queue/previews.h"
 #include "scheduler/events/indexer.h"
 #include "scheduler/events/retention.h"
 #include "scheduler/node/flush.h"
@@ -196,6 +197,7 @@ static void on_second(uv_timer_t *t)
     sched_node_watch_disk(n);
     sched_node_expire_backups(n);
     sched_node_sample_flow(n);
+    sched_previews_expire(n->previews, pr_clock_now().mono.ms);
     sched_joining_second(n);
     if (n->serving)
         sched_data_level_tend(n);
@@ -268,6 +270,7 @@ static int start_parts(struct node *n)
     n->overdue = pr_new(struct overdue);
     n->oidc = sched_oidc_new(n->log);
     n->traffic = sched_traffic_new();
+    n->previews = sched_previews_new();
     n->key_maker = sched_key_maker_new(n->log);
     n->keyring = sched_keyring_new(n->config->data_dir, n->config->customers.master_key_file, n->log);
     n->bus_ctx = pr_daemon_bus_new(n->daemon, n->config, PR_ROLE_SCHEDULER);
@@ -366,6 +369,7 @@ static void release(struct node *n)
     sched_keyring_free(n->keyring);
     pr_replies_free(n->rules);
     sched_traffic_free(n->traffic);
+    sched_previews_free(n->previews);
     pr_config_unref(n->config);
     pr_config_unref(n->first_config);
     pr_free(n->node_id);

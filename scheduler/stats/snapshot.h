@@ -24,6 +24,7 @@ struct stats_selection {
     uint64_t now_s;        /* wall clock */
     uint64_t not_before_s; /* a whole minute: periods that begin earlier are left out, however the range is widened */
     bool local_days;       /* it begins at midnight in some time zone: so do its days, and it is not widened */
+    char provider[256];    /* room for that name of the filter */
 };
 
 struct stats_coverage {

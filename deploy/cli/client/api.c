@@ -35,6 +35,8 @@ void cli_api_add_wishes(const struct cli *c, json_t *body)
         (void)json_object_set_new(body, "reason", json_string(c->values[CLI_REASON]));
     if (cli_has(c, CLI_DRY_RUN))
         (void)json_object_set_new(body, "dry_run", json_true());
+    if (cli_has(c, CLI_NEW_NAME))
+        (void)json_object_set_new(body, "new_name", json_true());
 }
 
 int cli_api_exit_code(unsigned status)

@@ -32,7 +32,7 @@ struct api {
 /* CLI_OK, or an exit code after saying why. */
 int cli_api_init(struct api *a, const struct cli *c);
 void cli_api_fini(struct api *a);
-/* Adds the values of --reason and --dry-run to the request body. */
+/* Adds the values of --reason, --dry-run and --new-name to the request body. */
 void cli_api_add_wishes(const struct cli *c, json_t *body);
 /* One call; an error status becomes an exit code, its message is printed. body NULL: none (borrowed). ret: new reference. */
 int cli_api_call(struct api *a, const char *method, const char *path, json_t *body, json_t **ret);

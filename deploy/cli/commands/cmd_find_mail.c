@@ -10,9 +10,9 @@ enum { PAGE = 1000, EXPLAINED = 5 };
 static int path_of(const struct cli *c, struct pr_buf *out)
 {
     uint64_t since_s = 0;
-    if ((c->n_args > 0) == cli_has(c, CLI_RECIPIENT))
-        return cli_fail(CLI_USAGE, "name one recipient, like this: postrider msg find ann@example.com");
-    if (cli_has(c, CLI_DOMAIN) || cli_has(c, CLI_SENDER) || cli_has(c, CLI_MESSAGE_ID) || cli_has(c, CLI_CAMPAIGN))
+    if ((c->n_args > 0) + cli_has(c, CLI_RECIPIENT) + cli_has(c, CLI_DOMAIN) != 1)
+        return cli_fail(CLI_USAGE, "name one recipient or domain, like this: postrider msg find ann@example.com");
+    if (cli_has(c, CLI_SENDER) || cli_has(c, CLI_MESSAGE_ID) || cli_has(c, CLI_CAMPAIGN))
         return cli_fail(CLI_USAGE, "only --tenant, --outcome, --since and --until narrow the mail to an ADDRESS");
     pr_buf_printf(out, "/api/v2/mail?limit=%d", c->limit == 0 || c->limit > PAGE ? PAGE : (int)c->limit);
     cli_http_parameter("recipient", c->n_args > 0 ? c->args[0] : NULL, out);
@@ -66,13 +66,10 @@ static int fetch_mail(struct api *a, const struct cli *c, json_t **ret)
 static void print_mail(const struct cli *c, const json_t *answer, struct pr_buf *out)
 {
     static const struct cli_column mail[] = {
-        {"TIME (UTC)", "at_ms", cli_as_time},
-        {"TENANT", "tenant", cli_as_text_or_dash},
-        {"SUBJECT", "subject", cli_as_text_or_dash},
-        {"OUTCOME", "outcome", cli_as_text},
-        {"ID", "id", cli_as_text_or_dash},
-        {"DETAIL", "detail", cli_as_text},
-        {0},
+        {"TIME (UTC)", "at_ms", cli_as_time},    {"TENANT", "tenant", cli_as_text_or_dash},
+        {"RECIPIENT", "recipient", cli_as_text}, {"SUBJECT", "subject", cli_as_text_or_dash},
+        {"OUTCOME", "outcome", cli_as_text},     {"ID", "id", cli_as_text_or_dash},
+        {"DETAIL", "detail", cli_as_text},       {0},
     };
     static const struct cli_column suppressions[] = {
         {"SUPPRESSED (UTC)", "since_ms", cli_as_time},

@@ -176,7 +176,7 @@ static void order(struct node *n, const struct pr_http_request *req, const json_
 
 void sched_api_erase(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
-    json_t *body = sched_api_read_json(req, "address tenant dry_run reason", out);
+    json_t *body = sched_api_read_json(req, "address tenant dry_run reason new_name", out);
     if (body == NULL)
         return;
     struct pr_slice address = pr_slice_str(pr_tree_text(body, "address")),

@@ -203,7 +203,7 @@ static bool read_filter(const struct pr_http_request *req, struct wish *w, struc
     w->explain = pr_slice_eq_str(pr_slice_str(pr_http_query(req, "explain")), "true");
     w->in_order = pr_slice_eq_str(pr_slice_str(pr_http_query(req, "in_order")), "true");
     w->limit = sched_api_number(req, "limit", w->limit);
-    return sched_log_filter_read(&w->node->replicas, req, "invalid", &w->filter, out);
+    return sched_log_filter_read(w->node, req, "invalid", &w->filter, out);
 }
 
 bool sched_api_has_log(struct node *n, struct pr_http_response *out)

@@ -275,6 +275,10 @@ static void write_page(const struct wanted *w, const struct pr_http_request *req
 static int add_context(const struct wanted *w, const struct pr_http_request *req, struct pr_buf *out)
 {
     pr_json(out, J_BOOL("refusals", true));
+    if (w->filter.recipient.len == 0) {
+        pr_json(out, J_OPEN_ARRAY("suppressions"), J_CLOSE_ARRAY);
+        return 0;
+    }
     return sched_api_suppressions_of(w->node, req, w->filter.recipient, out);
 }
 
@@ -319,7 +323,7 @@ static void serve(struct node *n, const struct mail_search *mail, const struct p
         sched_api_error_reply(out, PR_EUNAVAIL);
         return;
     }
-    if (!sched_log_filter_read(&n->replicas, req, "bad_query", &w.filter, out) ||
+    if (!sched_log_filter_read(n, req, "bad_query", &w.filter, out) ||
         (id.len > 0 && sched_api_parse_id(n, id, &w.shard, &w.filter.msg_id, out) != 0))
         return;
     if (w.since_s == 0 && pr_http_query(req, "since_s") != NULL) {

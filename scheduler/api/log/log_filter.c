@@ -54,22 +54,47 @@ static uint64_t time_ms_of(struct reading *r, const char *name)
     return text_of(r, name).len == 0 ? 0 : PR_MAX(sched_api_number(r->req, name, 0) * UINT64_C(1000), UINT64_C(1));
 }
 
-bool sched_log_filter_read(struct replicas *shards, const struct pr_http_request *req, const char *code,
-                           struct log_filter *ret, struct pr_http_response *out)
+static bool read_provider(struct node *n, struct reading *r, struct log_filter *f)
 {
+    const struct pr_slice asked = text_of(r, "provider");
+    struct pr_replies *rules = asked.len > 0 ? sched_api_rules(n) : NULL;
+    struct pr_buf all = {0};
+    if (rules == NULL) {
+        f->provider = asked;
+        return true;
+    }
+    f->provider = sched_term_copy(sched_term_provider(rules, asked), f->provider_name);
+    if (f->provider.len == 0) {
+        sched_term_providers(rules, &all);
+        pr_http_error(r->out, 400, r->code, "there is no such provider: search by domain, or for one of %s",
+                      pr_buf_cstr(&all));
+    }
+    pr_buf_fini(&all);
+    pr_replies_free(rules);
+    return f->provider.len > 0;
+}
+
+bool sched_log_filter_read(struct node *n, const struct pr_http_request *req, const char *code, struct log_filter *ret,
+                           struct pr_http_response *out)
+{
+    struct replicas *shards = &n->replicas;
     *ret = (struct log_filter){.tenant = sched_tenant_asked(req)};
     struct reading r = {req, code, out, ret->tenant.len > 0};
-    ret->recipient = text_of(&r, "recipient");
-    ret->domain = text_of(&r, "domain");
-    ret->sender = text_of(&r, "sender");
-    ret->message_id = bare(text_of(&r, "message_id"));
+    ret->recipient = sched_term_address(text_of(&r, "recipient"));
+    ret->domain = sched_term_domain(text_of(&r, "domain"));
+    if (ret->domain.len == 0 && sched_term_is_domain(ret->recipient)) {
+        ret->domain = sched_term_domain(ret->recipient);
+        ret->recipient.len = 0;
+    }
+    ret->sender = sched_term_address(text_of(&r, "sender"));
+    ret->message_id = bare(sched_term_name(text_of(&r, "message_id")));
     ret->campaign = text_of(&r, "campaign");
-    ret->provider = text_of(&r, "provider");
     ret->source = text_of(&r, "source");
-    ret->sending_domain = text_of(&r, "sending_domain");
+    ret->sending_domain = sched_term_domain(text_of(&r, "sending_domain"));
     ret->pattern = text_of(&r, "pattern");
     ret->tags = text_of(&r, "tags");
-    bool good = read_list(&r, "event", "kinds of events", pr_mail_event_names, MAIL_EVENT_NR, &ret->kinds) &&
+    bool good = read_provider(n, &r, ret) &&
+                read_list(&r, "event", "kinds of events", pr_mail_event_names, MAIL_EVENT_NR, &ret->kinds) &&
                 read_list(&r, "class", "classes", pr_mail_class_names, MAIL_CLASS_NR, &ret->classes) &&
                 read_list(&r, "failure", "classes of failures", pr_failure_names, PR_FAILURE_NR, &ret->failures) &&
                 read_list(&r, "without", "values of without", optional, PR_ARRAY_LEN(optional), &ret->without);
@@ -103,10 +128,10 @@ int sched_log_filter_range(const struct log_filter *f, struct shard_log log, uin
     return 0;
 }
 
-/* Empty for the null sender. */
+/* Empty for the null sender, and for a whole domain. */
 static struct pr_slice address_of(struct pr_slice asked)
 {
-    return pr_slice_eq_str(asked, "<>") ? PR_SLICE_LIT("") : bare(asked);
+    return pr_slice_eq_str(asked, "<>") || sched_term_is_domain(asked) ? PR_SLICE_LIT("") : asked;
 }
 
 struct index_walk sched_log_filter_walk(const struct log_filter *f, struct shard *s)
@@ -132,7 +157,7 @@ struct index_walk sched_log_filter_walk(const struct log_filter *f, struct shard
  * not stored. */
 struct event_query sched_log_filter_query(const struct log_filter *f)
 {
-    struct pr_slice recipient = bare(f->recipient), sender = address_of(f->sender), best = {0};
+    struct pr_slice recipient = address_of(f->recipient), sender = address_of(f->sender), best = {0};
     const struct pr_slice texts[] = {
         pr_slice_head(recipient, pr_slice_rfind(recipient, '@')),
         pr_slice_head(sender, pr_slice_rfind(sender, '@')),

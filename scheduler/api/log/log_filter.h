@@ -6,8 +6,11 @@
 
 #include "common/delivery/replies/failure.h"
 #include "common/http/http.h"
+#include "scheduler/api/names/terms.h"
 #include "scheduler/events/position.h"
 #include "scheduler/storage/event_index/walk.h"
+
+struct node;
 
 struct log_filter {
     bool any; /* something was asked for */
@@ -19,11 +22,12 @@ struct log_filter {
     uint64_t msg_id;                            /* set by the caller */
     uint64_t since_ms;                          /* as sched_tenant_since_ms */
     bool counted, by_tenant;
+    char provider_name[TERM_NAME_SIZE]; /* `provider` points here */
 };
 
 /* False after an error reply with this code. */
-bool sched_log_filter_read(struct replicas *shards, const struct pr_http_request *req, const char *code,
-                           struct log_filter *ret, struct pr_http_response *out);
+bool sched_log_filter_read(struct node *n, const struct pr_http_request *req, const char *code, struct log_filter *ret,
+                           struct pr_http_response *out);
 
 /* An event is wanted if it passes all of these four. */
 PR_MUST_USE int sched_log_filter_range(const struct log_filter *f, struct shard_log log, uint64_t *from,

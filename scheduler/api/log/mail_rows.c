@@ -3,6 +3,7 @@
 #include "common/base/json.h"
 #include "common/base/scan.h"
 #include "common/mail/suppression.h"
+#include "scheduler/api/names/terms.h"
 #include "scheduler/events/event_traits.h"
 #include "scheduler/storage/event_index/walk.h"
 #include "scheduler/storage/queue/queue_read.h"
@@ -43,8 +44,11 @@ bool sched_mail_search_read(struct node *n, const struct pr_http_request *req, s
     bool rights_known = c.by_cluster || pr_http_header(req, "X-Postrider-By") == NULL;
     *ret = (struct mail_search){pr_slice_str(pr_http_query(req, "outcome")), c.content && rights_known};
     sched_api_caller_fini(&c);
-    if (!pr_mail_suppression_address_valid(pr_slice_str(pr_http_query(req, "recipient"))))
-        pr_http_error(out, 400, "bad_query", "recipient must be an address like ann@example.com");
+    const struct pr_slice recipient = sched_term_address(pr_slice_str(pr_http_query(req, "recipient")));
+    bool by_domain =
+        recipient.len > 0 ? sched_term_is_domain(recipient) : pr_slice_str(pr_http_query(req, "domain")).len > 0;
+    if (!by_domain && !pr_mail_suppression_address_valid(recipient))
+        pr_http_error(out, 400, "bad_query", "name a recipient like ann@example.com, or a domain like example.com");
     else
         return true;
     return false;

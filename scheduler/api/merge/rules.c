@@ -21,9 +21,11 @@ static void cut_sample(json_t *whole) { pr_tree_cut(json_object_get(whole, "samp
 static void join_cursors(json_t *into, const json_t *part)
 {
     (void)json_object_update(json_object_get(into, "cursor"), json_object_get(part, "cursor"));
+    (void)json_object_update(json_object_get(into, "selection"), json_object_get(part, "selection"));
 }
 
-const struct merge sched_merge_actions = {.sum = "matched changed busy others too_soon remaining",
+const struct merge sched_merge_actions = {.sum = "matched recipients changed changed_recipients busy ending others "
+                                                 "expired too_soon remaining",
                                           .more = join_cursors,
                                           .rows = "sample",
                                           .finish = cut_sample};

@@ -4,6 +4,7 @@
 #include "common/base/json.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/limit_rows.h"
+#include "scheduler/api/names/terms.h"
 #include "scheduler/api/tenant_access.h"
 #include "scheduler/shard/customers.h"
 
@@ -42,6 +43,17 @@ bool sched_stats_asks_current(const struct pr_http_request *req)
     return pr_slice_eq_str(pr_slice_str(pr_http_query(req, "current")), "true");
 }
 
+/* One that is not found stays as it is, because the statistics also have providers that are no longer configured. */
+static void name_provider(struct node *n, struct stats_selection *of)
+{
+    struct pr_slice *asked = &of->filter.names.of[STATS_PROVIDER];
+    struct pr_replies *rules = asked->len > 0 ? sched_api_rules(n) : NULL;
+    struct pr_slice name = rules == NULL ? PR_SLICE_LIT("") : sched_term_provider(rules, *asked);
+    if (name.len > 0)
+        *asked = sched_term_copy(name, of->provider);
+    pr_replies_free(rules);
+}
+
 struct stage *sched_stats_request(struct node *n, const struct pr_http_request *req, struct stats_selection *ret,
                                   struct pr_http_response *out)
 {
@@ -54,6 +66,7 @@ struct stage *sched_stats_request(struct node *n, const struct pr_http_request *
         if (name != NULL)
             stats_filter_by(&ret->filter, d, pr_slice_str(name));
     }
+    name_provider(n, ret);
     if (sched_tenant_refuse_other(req, ret->filter.names.of[STATS_TENANT], out) || !read_range(req, ret, out))
         return NULL;
     if (sched_api_tenant(req).len > 0)
