@@ -142,7 +142,7 @@ def test_turned_on_later_and_kept_for_a_time():
         wait_until(lambda: [e["event"] for e in read(box.api)[0]] == ["deleted", "accepted", "delivered"])
         configure(keep="1s")
         wait_until(lambda: read(box.api)[0] == [])
-        assert box.api.get("/api/v1/log", position="2") == {"events": [], "position": "4", "more": False, "missed": 2}
+        assert box.api.get("/api/v1/log", position="2") == {"events": [], "position": "4", "more": False, "missed": 2, "aged": False}
         configure(keep="1d", size="1MiB")
         for i in range(5):
             box.submit([f"{'x' * 60}{j}@dest.example" for j in range(1000)])
