@@ -71,7 +71,7 @@ static int show(const struct cli *c, const struct cli_view *v, const json_t *ans
         cli_api_dump(v->rows_only ? rows : answer, c->output == CLI_JSONL, &out);
     else if (c->output != CLI_TABLE)
         cli_dump_rows(c, rows, v->name, &out);
-    else if (v->none != NULL && json_array_size(rows) == 0 && !cli_lacks_shards(answer))
+    else if (v->none != NULL && json_array_size(rows) == 0 && !cli_lacks_shards(answer) && !cli_api_bool(answer, "behind"))
         cli_note("%s", v->none);
     else if (v->print != NULL)
         v->print(c, answer, &out);
@@ -95,8 +95,10 @@ int cli_view(struct cli *c, const struct cli_view *v)
         code = show(c, v, answer);
         if (code == CLI_OK && v->verdict != NULL)
             code = v->verdict(c, answer);
-        code = cli_api_end(&a, code);
+        if (code == CLI_OK && cli_api_bool(answer, "behind"))
+            code = cli_fail(CLI_PARTIAL, "no scheduler that answers is up to date, so recent changes may be missing");
     }
+    code = cli_api_end(&a, code); /* what was not found may be in a shard that is missing */
     json_decref(answer);
     cli_api_fini(&a);
     return code;

@@ -82,7 +82,7 @@ static int turn_page(struct walk *w, json_t *all)
         w->more = w->backwards ? w->position[0] != '\0' : cli_api_bool(o, "more");
         w->missed += cli_api_num(o, "missed");
         w->aged_ms = PR_MAX(w->aged_ms, cli_log_aged_ms(o));
-        w->behind = w->behind || cli_api_bool(o, "behind");
+        w->behind = (w->backwards && w->behind) || cli_api_bool(o, "behind"); /* the page with the newest counts */
         code = cli_print(&out);
         note_missing(w, json_object_get(o, "missing_shards"));
     }
@@ -123,6 +123,7 @@ static int print_all(const struct walk *w, json_t *all)
     struct pr_buf out = {0};
     json_t *o = json_pack("{s:O,s:s,s:b,s:I}", "events", all, "position", w->position, "more", w->more, "missed", (json_int_t)w->missed);
     (void)json_object_set(o, "missing_shards", w->missing);
+    pr_tree_put(o, "behind", json_boolean(w->behind));
     pr_tree_put(o, "aged", json_boolean(w->aged_ms != 0));
     if (w->aged_ms != 0)
         pr_tree_put(o, "whole_ms", json_integer((json_int_t)w->aged_ms));

@@ -255,12 +255,8 @@ static void check_queued(struct api *a, const struct logged *l, const json_t *re
         (void)json_object_del(unsure, cli_api_str(m, "id"));
     a->quiet = a->may_lack = true;
     json_object_foreach(unsure, id, m) {
-        json_t *found = NULL;
-        char path[64];
-        (void)snprintf(path, sizeof path, "/api/v2/messages/%.20s", id);
-        if (strcmp(cli_api_str(m, "state"), "queued") == 0 && cli_api_one(a, "GET", path, NULL, &found) == CLI_NOTHING)
+        if (strcmp(cli_api_str(m, "state"), "queued") == 0 && !is_queued(a, id))
             (void)json_object_set_new(m, "state", json_string("unknown"));
-        json_decref(found);
     }
     a->quiet = a->may_lack = false;
     json_decref(unsure);

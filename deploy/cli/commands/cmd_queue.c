@@ -231,8 +231,9 @@ static void say_due(const struct cli *c, const json_t *o, struct pr_buf *out)
 {
     bool dry_run = cli_has(c, CLI_DRY_RUN);
     uint64_t n = cli_api_num(o, "messages");
-    pr_buf_printf(out, "%llu message%s%s due now%s\n", (unsigned long long)n, n == 1 ? "" : "s",
-                  dry_run ? " would be" : n == 1 ? " is" : " are", dry_run ? "; nothing was changed" : "");
+    pr_buf_printf(out, "%llu message%s%s due now%s%s\n", (unsigned long long)n, n == 1 ? "" : "s",
+                  dry_run ? " would be" : n == 1 ? " is" : " are", cli_lacks_shards(o) ? " in the shards that answer" : "",
+                  dry_run ? "; nothing was changed" : "");
 }
 
 static int report_flush(const struct cli *c, struct api *a, const json_t *o)

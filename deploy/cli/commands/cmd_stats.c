@@ -92,6 +92,19 @@ static void print_answer(const struct cli *c, const json_t *answer, const json_t
         cli_note("`postrider stats` lists the providers by name; Gmail is called google");
 }
 
+/* CSV has no place for what the figures lack, so that is asked for separately. */
+static int fetch_csv(struct api *a, const struct cli *c, const char *path, struct pr_buf *out, json_t **ret_totals)
+{
+    struct pr_buf totals = {0};
+    PR_TRY(cli_api_fetch(a, path, out));
+    int code = make_path(c, "/api/v2/stats", 1, &totals);
+    if (code == CLI_OK)
+        code = cli_api_one(a, "GET", pr_buf_cstr(&totals), NULL, ret_totals);
+    say_limits(*ret_totals);
+    pr_buf_fini(&totals);
+    return code;
+}
+
 static int show(const struct cli *c, struct pr_buf *path, const char *list, cli_print_fn *print_table)
 {
     struct api a;
@@ -102,9 +115,10 @@ static int show(const struct cli *c, struct pr_buf *path, const char *list, cli_
     int code = cli_api_init(&a, c);
     if (code != CLI_OK)
         return code;
-    code = c->variant == CLI_CSV && c->output == CLI_TABLE ? cli_api_fetch(&a, pr_buf_cstr(path), &out)
-                                                           : cli_api_one(&a, "GET", pr_buf_cstr(path), NULL, &answer);
-    if (code == CLI_OK && answer != NULL)
+    const bool csv = c->variant == CLI_CSV && c->output == CLI_TABLE;
+    code = csv ? fetch_csv(&a, c, pr_buf_cstr(path), &out, &answer)
+               : cli_api_one(&a, "GET", pr_buf_cstr(path), NULL, &answer);
+    if (code == CLI_OK && !csv)
         print_answer(c, answer, json_object_get(answer, list), print_table, &out);
     if (code == CLI_OK)
         code = cli_print(&out);

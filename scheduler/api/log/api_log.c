@@ -27,7 +27,7 @@ struct wish {
 /* ---- what one shard has to offer ---- */
 
 /* The numbers in front of its events. CUT: it has more for this page than its share. */
-enum { OFFER_FROM, OFFER_END, OFFER_RESUME, OFFER_MORE, OFFER_CUT, OFFER_MISSED, OFFER_WHOLE_MS, OFFER_NR };
+enum { OFFER_FROM, OFFER_END, OFFER_RESUME, OFFER_MORE, OFFER_CUT, OFFER_MISSED, OFFER_WHOLE_MS, OFFER_BEHIND, OFFER_NR };
 
 struct offering {
     const struct wish *wish;
@@ -71,7 +71,8 @@ static int offer(struct offering *o, struct pr_buf *out)
     q.until = head.next;
     PR_TRY(sched_log_filter_range(&w->filter, log, &q.from, &q.until));
     PR_TRY(pr_index_walk_read(&walk, log.stage, &q, SCAN_MAX, on_event, o));
-    const uint64_t numbers[OFFER_NR] = {from, head.next, q.from, q.more, q.more && o->n == o->share, q.missed, whole_ms};
+    const uint64_t numbers[OFFER_NR] = {from, head.next, q.from, q.more, q.more && o->n == o->share, q.missed, whole_ms,
+                                        sched_log_is_behind(w->node, o->shard)};
     sched_log_part_add(o->shard, numbers, OFFER_NR, pr_buf_slice(&o->items), out);
     return 0;
 }
@@ -115,7 +116,7 @@ static void write_page(struct wish *w, const struct pr_http_request *req, const 
 {
     struct offer *offers = pr_calloc(w->at.n, sizeof *offers), *o;
     uint64_t missed = 0, whole_ms = 0;
-    bool more = false, cut = false;
+    bool more = false, cut = false, behind = false;
     for (uint32_t i = 0; i < w->at.n; i++) {
         offers[i].rest = sched_log_part_open(parts->of[i], offers[i].numbers, OFFER_NR);
         offers[i].next = sched_log_item_next(&offers[i].rest);
@@ -135,6 +136,7 @@ static void write_page(struct wish *w, const struct pr_http_request *req, const 
         if (pr_bits_has(&parts->have, i))
             w->at.next[i] = o->next.number != 0 ? o->next.number : o->numbers[OFFER_RESUME];
         more = more || o->next.number != 0 || o->numbers[OFFER_MORE] != 0;
+        behind = behind || o->numbers[OFFER_BEHIND] != 0;
         missed += o->numbers[OFFER_MISSED];
         whole_ms = PR_MAX(whole_ms, o->numbers[OFFER_WHOLE_MS]);
     }
@@ -144,7 +146,7 @@ static void write_page(struct wish *w, const struct pr_http_request *req, const 
     pr_json_end_string(out, position);
     sched_log_write_missing(&parts->missing, out);
     sched_log_write_aged(w->node, req, &w->filter, w->begins ? whole_ms : 0, out);
-    pr_json(out, J_BOOL("more", more), J_UINT("missed", missed), J_CLOSE_OBJECT, J_END_LINE);
+    pr_json(out, J_IF(behind, J_BOOL("behind", true)), J_BOOL("more", more), J_UINT("missed", missed), J_CLOSE_OBJECT, J_END_LINE);
     pr_free(offers);
 }
 
