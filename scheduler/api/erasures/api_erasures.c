@@ -12,6 +12,7 @@
 #include "scheduler/api/tenant_access.h"
 #include "scheduler/erasure/orders.h"
 #include "scheduler/erasure/progress.h"
+#include "scheduler/shard/customers.h"
 #include "scheduler/storage/queue/customer_read.h"
 
 enum { LIMIT = 100, TENANT_MAX = 64, COMMIT_MS = 10000 };
@@ -131,6 +132,7 @@ void sched_api_erasure(void *data, const struct pr_http_request *req, struct pr_
 
 void sched_api_erasures(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
+    struct node *n = data;
     struct listing l = {.before = pr_slice_str(pr_http_query(req, "cursor"))};
     uint32_t limit = sched_api_number(req, "limit", LIMIT);
     int rc = find(data, req, &l);
@@ -139,7 +141,8 @@ void sched_api_erasures(void *data, const struct pr_http_request *req, struct pr
         pr_json(&out->body, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("erasures"));
         for (size_t i = 0; i < l.n && i < limit; i++)
             write_found(data, &l, i, &out->body);
-        pr_json(&out->body, J_CLOSE_ARRAY, J_OR_NULL(next.len > 0, J_SLICE("next", next)), J_CLOSE_OBJECT);
+        pr_json(&out->body, J_CLOSE_ARRAY, J_OR_NULL(next.len > 0, J_SLICE("next", next)),
+                J_BOOL("behind", !sched_customers_are_fresh(n->customers)), J_CLOSE_OBJECT);
     }
     end_listing(&l, rc, out);
 }

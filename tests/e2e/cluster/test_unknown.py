@@ -1,6 +1,7 @@
 """What the cluster does not know is never shown as "none" or "done"."""
 
 import json
+import re
 import time
 
 import pytest
@@ -14,7 +15,7 @@ from harness.smtp import mail
 from harness.wait import holds, wait_until
 
 pytestmark = pytest.mark.deadline(400)
-NOTHING, UNAVAILABLE, PARTIAL = 3, 5, 7
+UNAVAILABLE, PARTIAL = 5, 7
 CONFIG = {
     "queue": {"shards": 3, "retry": ["1h"]},
     "events": {"enabled": True},
@@ -22,6 +23,7 @@ CONFIG = {
     "suppression": {"enabled": True},
     "feedback": {"keys": [{"secret": SECRET}], "verp": {"classes": ["bulk"], "domain": "bounces.src.example"}},
 }
+CLAIMS = "no messages|no message matched|is empty|no active|nothing (waits|of)|has no entry|no such mail|no mail waits"
 FAILED = "bounced,bounced_later,expired"
 
 
@@ -60,34 +62,38 @@ def test_shards_without_a_leader(c, log):
     assert (wait["reason"], wait["missing_shards"]) == ("unknown", [0, 1, 2])
 
     listings = ["queue list", "queue shape", "dest list", "backoff list", "campaign why may", "top --once"]
-    searches = [f"msg trace {ids[0]}", f"msg why {ids[0]}", "msg find --campaign may", "msg find --sender no@x.example"]
+    searches = [f"msg trace {ids[0]}", f"msg why {ids[0]}", "msg find --sender no@x.example", "dest show dest.example"]
     changes = ["queue flush dest.example", "queue flush --campaign may", "cache delete a/b", f"msg hold {ids[0]}"]
-    of_log = ["msg find full0@dest.example", "msg find no@dest.example", "events list --newest-first"] if log else []
+    of_log = ["msg find full0@dest.example", "msg find no@dest.example", "events list"] if log else []
     for command in [*listings, *searches, *changes, *of_log, "queue list -o mailq"]:
         r = cli.run(*command.split())
         said = (r.stdout + r.stderr).lower()
         assert r.returncode in (PARTIAL, UNAVAILABLE), (command, r)
-        claims = ("no messages", "is empty", "no active", "nothing waits", "nothing of", "has no entry", "no such mail")
-        assert not [claim for claim in (*claims, "no message matched") if claim in said], (command, said)
+        assert not re.search(CLAIMS, said), (command, said)
     for command in listings:
-        assert json.loads(cli.run(*command.split(), "-o", "json").stdout or "{}") == [] or (
-            json.loads(cli.run(*command.split(), "-o", "json").stdout)["missing_shards"] == [0, 1, 2]
-        ), command
+        answer = json.loads(cli.run(*command.split(), "-o", "json").stdout)
+        assert answer == [] or answer["missing_shards"] == [0, 1, 2], command
+    found = cli.run("msg", "find", "--campaign", "may", "-o", "json")
+    assert found.returncode == PARTIAL and {m["state"] for m in json.loads(found.stdout)["messages"]} == {"unknown"}
     mailq = Family(c).run("mailq")
     assert mailq.returncode != 0 and "unknown" in mailq.out and "empty" not in mailq.out, mailq
-    if log:
-        wait_until(lambda: cli.run("stats").returncode == PARTIAL, 30, "the statistics may lack something")
+    for command in ["erasure list", *(["stats", "stats -o csv"] if log else [])]:
+        wait_until(lambda command=command: cli.run(*command.split()).returncode == PARTIAL, 30, command)
+
+
+def flow_of(api):
+    return api.get("/api/v2/flow", fine=1)
+
+
+def accepted(flow):
+    return sum(sample[0] for sample in flow["samples"])
 
 
 def test_the_flow_is_whole_with_a_node_down(c):
-    def accepted(flow):
-        return sum(sample[0] for sample in flow["samples"])
-
     c.start()
     dead, *_ = c.nodes
     api = c.admin("queue-2")
-    wait_until(lambda: api.get("/api/v2/flow", fine=1)["incomplete"][-1:] != [len(flow_of(api)["samples"]) - 1], 30)
-    clock.advance(3)
+    wait_until(lambda: all("replicas" in c.admin(name).get("/api/v1/flow") for name in c.nodes), 30, "all sample")
     for i in range(30):
         c.submit(f"u{i}@dest.example")
     wait_until(lambda: accepted(flow_of(api)) == 30, 30, lambda: flow_of(api))
@@ -113,10 +119,6 @@ def test_the_flow_is_whole_with_a_node_down(c):
     def the_present_is_marked():
         flow = flow_of(api)
         assert not flow["whole"] and len(flow["samples"]) - 1 in flow["incomplete"]
-
-
-def flow_of(api):
-    return api.get("/api/v2/flow", fine=1)
 
 
 def test_an_export_says_when_the_log_has_aged(c):

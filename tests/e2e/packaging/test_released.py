@@ -157,7 +157,7 @@ def test_backup_and_journal_are_restored(box, release):
     assert box.release["erased"] not in str(events)
     held = [[m["id"] for m in ms if m["state"] == "held"] for ms in (box.answers["queue list"], cli.lines("queue", "list"))]
     assert held[0] == held[1]
-    box.answers.pop("audit list", None)  # each node keeps its own, outside the backups
+    box.answers.pop("audit list", None)  # these releases kept it outside the backups
     check_answers(box, AS_IN_THE_BACKUP)
     check_delivery(box)
     check_suppressions(box)
