@@ -1,6 +1,6 @@
 /* POST /api/v1/campaigns. A cancellation is one row of shard 0, and the shards do the rest by themselves
- * (scheduler/shard/mail/shard_cancels.h). That row is all that keeps mail which is not deleted yet from being sent, so
- * it is removed only when every shard has said that none is left. */
+ * (scheduler/shard/campaigns/shard_cancels.h). That row is all that keeps mail which is not deleted yet from being
+ * sent, so it is removed only when every shard has said that none is left. */
 #include <inttypes.h>
 
 #include "common/base/json.h"
@@ -11,7 +11,6 @@
 #include "scheduler/api/campaigns/campaigns.h"
 #include "scheduler/api/in_force.h"
 #include "scheduler/api/tenant_access.h"
-#include "scheduler/storage/queue/campaign_rows.h"
 
 enum { ELECTION_MS = 5000, DELETION_MS = 5000, LOOK_MS = 50, TENANT_MAX = 100, CANCELLED_OF_TENANT_MAX = 100 };
 

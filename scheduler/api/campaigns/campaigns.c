@@ -10,7 +10,6 @@
 #include "common/sys/clock.h"
 #include "scheduler/api/gather.h"
 #include "scheduler/api/limit_rows.h"
-#include "scheduler/storage/queue/campaign_rows.h"
 
 enum { SUBMITTED_ROWS = 256 };
 

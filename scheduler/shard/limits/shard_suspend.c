@@ -13,7 +13,7 @@
 #include "scheduler/shard/limits/shard_publish.h"
 #include "scheduler/shard/limits/shard_sites.h"
 #include "scheduler/shard/limits/shard_stops.h"
-#include "scheduler/shard/mail/shard_cancels.h"
+#include "scheduler/shard/campaigns/shard_cancels.h"
 #include "scheduler/shard/reports/shard_take_back.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"

@@ -11,7 +11,7 @@
 #include "scheduler/shard/mail/shard_acks.h"
 #include "scheduler/shard/mail/shard_admission.h"
 #include "scheduler/shard/mail/shard_campaigns.h"
-#include "scheduler/shard/mail/shard_cancels.h"
+#include "scheduler/shard/campaigns/shard_cancels.h"
 #include "scheduler/shard/mail/shard_content.h"
 #include "scheduler/shard/mail/shard_elsewhere.h"
 #include "scheduler/shard/mail/shard_repeat.h"

@@ -1,75 +1,15 @@
-#include "scheduler/shard/mail/shard_cancels.h"
-
+/* Deletes the mail of one cancelled campaign after the other, a page at a time, as an operator's action does. */
 #include "common/base/alloc.h"
 #include "scheduler/shard/admin/shard_actions.h"
+#include "scheduler/shard/campaigns/cancels_state.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/storage/queue/campaign_rows.h"
 #include "scheduler/storage/queue/tenant_mail.h"
 
-enum { PAGE = 512, POLL_MS = 10, PAUSE_MIN_MS = 100, PAUSE_MAX_MS = 30000 };
-
-/* Mail that was on its way into the log may be stored after the row, so a campaign is looked at again, ever more
- * rarely. */
-struct cancel {
-    pr_mono look_at;
-    uint64_t pause_ms;
-    size_t len;
-    char name[];
-};
-
-struct shard_cancels {
-    struct pr_map all; /* name -> struct cancel */
-    pr_mono look_at;   /* no later than any of theirs */
-
-    struct cancel *swept; /* whose mail is being searched for; or NULL */
-    uint64_t cursor;
-    struct admin_request *deletion; /* of the last page; or NULL */
-};
+enum { PAGE = 512, POLL_MS = 10 };
 
 static struct pr_slice name_of(const struct cancel *c) { return pr_slice(c->name, c->len); }
-
-static void look_again(struct shard_cancels *x, struct cancel *c, uint64_t pause_ms)
-{
-    c->pause_ms = PR_MIN(pause_ms, (uint64_t)PAUSE_MAX_MS);
-    c->look_at = pr_mono_add(pr_clock_now().mono, c->pause_ms);
-    x->look_at.ms = PR_MIN(x->look_at.ms, c->look_at.ms);
-}
-
-void sched_shard_cancels_note(struct shard *s, struct pr_slice name, bool cancelled)
-{
-    struct shard_cancels *x = s->cancels;
-    struct cancel *c = pr_map_del_str(&x->all, name);
-    if (c == x->swept)
-        x->swept = NULL;
-    pr_free(c);
-    if (!cancelled)
-        return;
-    c = pr_calloc(1, sizeof *c + name.len);
-    c->len = name.len;
-    memcpy(c->name, name.ptr, name.len);
-    (void)pr_map_put_str(&x->all, name, c);
-    look_again(x, c, 0);
-}
-
-bool sched_shard_is_cancelled(const struct shard *s, struct pr_slice name)
-{
-    return pr_map_get_str(&s->cancels->all, name) != NULL;
-}
-
-/* Mail that returns from a filter or is imported was accepted before. Refusing it would cause a bounce. */
-bool sched_shard_cancels_admit(struct shard *s, const struct wire_enqueue_item *it)
-{
-    struct shard_cancels *x = s->cancels;
-    if (it->campaign.len == 0 || pr_map_count(&x->all) == 0)
-        return true;
-    struct cancel *c = pr_map_get_str(&x->all, pr_campaign_name(pr_mail_tenant_of(it->tenant), it->campaign, &s->turn));
-    if (c != NULL && it->exempt && c->pause_ms > PAUSE_MIN_MS)
-        look_again(x, c, PAUSE_MIN_MS);
-    return c == NULL || it->exempt;
-}
-
-/* ---- deleting ---- */
 
 static bool has_mail(struct shard *s, const struct cancel *c)
 {
@@ -80,7 +20,7 @@ static bool has_mail(struct shard *s, const struct cancel *c)
 
 static void rest(struct shard_cancels *x, struct cancel *c)
 {
-    look_again(x, c, PR_MAX(2 * c->pause_ms, (uint64_t)PAUSE_MIN_MS));
+    sched_cancel_look_again(x, c, PR_MAX(2 * c->pause_ms, (uint64_t)CANCEL_PAUSE_MIN_MS));
 }
 
 static void choose(struct shard *s)
