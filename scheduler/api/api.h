@@ -154,13 +154,18 @@ void sched_api_say_leader(struct node *n, uint32_t shard, struct pr_http_respons
 /* One message in a listing; strings and groups live in `arena`. */
 enum api_state { API_READY, API_SCHEDULED, API_INFLIGHT, API_HELD, API_STATE_NR };
 extern const char *const sched_api_state_names[API_STATE_NR];
+struct api_recipient {
+    uint16_t group; /* its number in the store */
+    bool held, deleted;
+};
 struct api_row {
     uint32_t shard;
     struct qread_msg msg;
     struct mail_envelope envelope;
     struct mail_group *groups;
+    struct api_recipient **recipients; /* like those of the groups */
     size_t n_groups;
-    enum api_state state;
+    enum api_state state; /* of the recipients that are not on hold, if there are any */
     uint64_t arrival_ms; /* for people; msg.received_ms gives the age by the queue's clock */
     bool leased;         /* a deliverer has it, which may also be so on hold */
     uint64_t due_ms;
@@ -174,21 +179,32 @@ PR_MUST_USE int sched_api_read_row(struct shard *s, const struct qread_msg *msg,
 struct api_filter {
     struct pr_slice domain, sender, recipient, tenant, campaign;
     struct pr_slice destination;    /* as in the list of destinations: a domain, or the next hop of a route */
+    struct pr_slice provider;       /* that the destination names too; its mail matches as well */
+    const struct pr_replies *rules; /* required with that */
     const struct pr_config *config; /* its routes; required with destination */
     const struct site_names *sites; /* may be NULL */
+    const struct preview *preview;  /* only its recipients; may be NULL */
     bool by_state;
     enum api_state state;
     uint64_t older_than_ms;
     uint64_t since_ms; /* as sched_tenant_since_ms */
     uint64_t at_ms; /* ages and due times count at this time, so that a long action selects no more than at its start */
 };
+/* True: it may select only some of a message's recipients. */
+static inline bool sched_api_names_recipients(const struct api_filter *f)
+{
+    return f->recipient.len + f->domain.len + f->destination.len > 0 || f->by_state;
+}
+/* For a message that matches: is this recipient waiting, and meant? */
+bool sched_api_selects(const struct api_filter *f, const struct api_row *row, size_t group, size_t index);
 /* A message that matches has a routing key, and a group of recipients, for which these are true. */
 bool sched_api_domain_matches(const struct api_filter *f, struct pr_slice key);
 bool sched_api_group_matches(const struct api_filter *f, const struct pr_qread_group *g);
 /* As sched_api_read_row, but reads only as much as it takes to find that the message does not match. */
 bool sched_api_read_match(struct shard *s, const struct api_filter *f, const struct qread_msg *msg,
                           struct pr_arena *arena, struct api_row *ret);
-/* True if both are the same mailbox, whatever the spelling of the domain; "<>" is the null sender. */
+/* True if both are the same mailbox, whatever the spelling of the domain; "<>" is the null sender. `asked` is a term
+ * of names/terms.h, so it may stand for a whole domain. */
 bool sched_api_same_address(struct pr_slice have, struct pr_slice asked);
 /* The destination of mail for a domain, as in the list of destinations. *scratch is used for domains that an earlier version
  * stored without normalising them. */

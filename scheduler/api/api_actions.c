@@ -8,8 +8,10 @@
 #include "common/mail/address.h"
 #include "common/net/problems.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/audit/request.h"
 #include "scheduler/api/destinations/resolve.h"
 #include "scheduler/api/destinations/backoffs.h"
+#include "scheduler/api/names/terms.h"
 #include "scheduler/api/queue/action.h"
 #include "scheduler/api/tenant_access.h"
 #include "scheduler/state/readdress.h"
@@ -35,7 +37,7 @@ static struct pr_slice text_of(json_t *object, const char *key)
  * its own member: an unset variable in a script must not delete the queue. */
 static int read_filter(json_t *object, struct api_filter *f)
 {
-    static const char *const texts[] = {"domain", "sender", "recipient", "state", "tenant", "campaign"};
+    static const char *const texts[] = {"domain", "destination", "sender", "recipient", "state", "tenant", "campaign"};
     const char *key;
     json_t *value;
     json_object_foreach(object, key, value) {
@@ -49,6 +51,7 @@ static int read_filter(json_t *object, struct api_filter *f)
     const char *state = json_string_value(json_object_get(object, "state"));
     *f = (struct api_filter){
         .domain = text_of(object, "domain"),
+        .destination = text_of(object, "destination"),
         .sender = text_of(object, "sender"),
         .recipient = text_of(object, "recipient"),
         .tenant = text_of(object, "tenant"),
@@ -95,24 +98,42 @@ static int select_listed(struct node *n, json_t *ids, struct action *x, struct p
     return rc;
 }
 
+static uint64_t hash_of(const json_t *filter, struct pr_slice tenant)
+{
+    char *text = json_dumps(filter, JSON_COMPACT | JSON_SORT_KEYS);
+    uint64_t hash = pr_hash(pr_slice_str(text), pr_hash(tenant, 0));
+    pr_free(text);
+    return hash;
+}
+
 static int select_messages(struct node *n, json_t *body, struct action *x, struct pr_http_response *out)
 {
     json_t *ids = json_object_get(body, "ids"), *filter = json_object_get(body, "filter");
     struct api_filter f = {.by_state = false};
     int ways = (ids != NULL) + (filter != NULL) + json_is_true(json_object_get(body, "all"));
+    json_t *selection = json_object_get(body, "selection");
     if (ways == 1 && json_is_array(ids))
         return select_listed(n, ids, x, out);
     if (ways != 1 || ids != NULL || (filter != NULL && (!json_is_object(filter) || read_filter(filter, &f) != 0))) {
         pr_http_error(out, 400, "bad_selection",
-                      "give one of \"ids\": [...], \"filter\": {domain, sender, recipient, tenant, campaign, state, older_than_s}, none of them empty, "
+                      "give one of \"ids\": [...], \"filter\": {domain, destination, sender, recipient, tenant, campaign, state, older_than_s}, none of them empty, "
                       "and \"all\": true");
         return PR_EPARSE;
     }
+    /* It may come from "$user@shop.example" with an unset variable. */
+    if (!x->dry_run && selection == NULL && (sched_term_is_domain(f.recipient) || sched_term_is_domain(f.sender))) {
+        pr_http_error(out, 400, "bad_selection",
+                      "an address without a local part selects its whole domain: confirm a preview first, or filter by domain");
+        return PR_EPARSE;
+    }
+    x->filter_hash = hash_of(filter, x->tenant);
     if (x->tenant.len > 0)
         f.tenant = x->tenant;
     f.since_ms = sched_tenant_since_ms(n, x->req);
-    int rc = sched_action_select(x, &f, json_object_get(body, "cursor"));
-    if (rc != 0)
+    int rc = sched_action_select(x, &f, json_object_get(body, "cursor"), selection);
+    if (rc == PR_EINVAL)
+        pr_http_error(out, 400, "bad_selection", "selection must be that of a dry run with the same filter");
+    else if (rc != 0)
         pr_http_error(out, 400, "bad_cursor", "cursor must be {} at first, and is then updated with each answer's cursor");
     return rc;
 }
@@ -120,6 +141,8 @@ static int select_messages(struct node *n, json_t *body, struct action *x, struc
 static void write_outcome(struct pr_buf *b, const struct action *x)
 {
     pr_json(b, J_OPEN_OBJECT(NULL), J_UINT("matched", x->matched), J_UINT("changed", x->changed), J_UINT("busy", x->busy),
+            J_IF(x->dry_run, J_UINT("recipients", x->recipients)), J_UINT("changed_recipients", x->changed_recipients),
+            J_UINT("ending", x->ending), J_IF(x->expired > 0, J_UINT("expired", x->expired)),
             J_UINT("others", x->others), J_IF(x->too_soon > 0, J_UINT("too_soon", x->too_soon)),
             J_SLICE_IF("problem", pr_buf_slice(&x->problem)), J_OPEN_ARRAY("sample"));
     for (size_t i = 0; i < x->n_sample; i++)
@@ -127,6 +150,8 @@ static void write_outcome(struct pr_buf *b, const struct action *x)
     pr_json(b, J_CLOSE_ARRAY);
     if (x->in_steps)
         sched_action_write_cursor(x, b);
+    if (x->dry_run && x->by_filter)
+        sched_action_write_selection(x, b);
     pr_json(b, J_CLOSE_OBJECT, J_END_LINE);
 }
 
@@ -150,18 +175,23 @@ static void say_selection(const json_t *body, struct pr_buf *out)
 static void audit_action(struct node *n, const struct pr_http_request *req, json_t *body, const struct action *x,
                          unsigned status)
 {
-    struct pr_buf act = {0}, target = {0};
+    struct pr_buf act = {0}, target = {0}, sample = {0};
     size_t i;
     json_t *address;
     pr_buf_printf(&act, "message %s", pr_tree_text(body, "action"));
     json_array_foreach(json_object_get(body, "to"), i, address)
         pr_buf_printf(&act, "%s%s", i == 0 ? " to " : ",", json_string_value(address));
-    pr_buf_printf(&target, "%zu of %zu", x->changed, x->matched);
     say_selection(body, &target);
-    pr_buf_char(&target, ':');
     for (i = 0; i < x->n_sample; i++)
-        pr_buf_printf(&target, " %s", x->sample[i]);
-    sched_api_audit(n, req, pr_buf_cstr(&act), pr_buf_slice(&target), text_of(body, "reason"), status);
+        pr_buf_printf(&sample, "%s%s", i == 0 ? "" : " ", x->sample[i]);
+    char *token = json_dumps(json_object_get(body, "selection"), JSON_COMPACT | JSON_SORT_KEYS);
+    uint64_t counts[] = {x->changed + x->ending, x->matched, x->changed_recipients};
+    const struct wire_audit part = {.act = pr_buf_slice(&act), .target = pr_buf_slice(&target), .reason = text_of(body, "reason"),
+                                    .status = status, .form = AUDIT_MESSAGES, .counts = {PR_ARRAY_LEN(counts), counts},
+                                    .sample = pr_buf_slice(&sample), .about = text_of(json_object_get(body, "filter"), "tenant")};
+    sched_api_audit_counted(n, req, part, pr_slice_str(token));
+    pr_free(token);
+    pr_buf_fini(&sample);
     pr_buf_fini(&act);
     pr_buf_fini(&target);
 }
@@ -298,7 +328,7 @@ static bool refuse_tenant(const struct pr_http_request *req, json_t *body, enum 
 
 void sched_api_actions(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
-    json_t *body = sched_api_read_json(req, "action ids filter all to dry_run reason cursor", out);
+    json_t *body = sched_api_read_json(req, "action ids filter all to dry_run reason cursor selection", out);
     if (body == NULL)
         return;
     enum admin_action action = (enum admin_action)pr_name_index(text_of(body, "action"), actions, PR_ARRAY_LEN(actions));

@@ -10,6 +10,7 @@
 #include "scheduler/shard/shard_quarantine.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/gather.h"
+#include "scheduler/api/queue/filter.h"
 #include "scheduler/api/tenant_access.h"
 #include "scheduler/storage/queue/content_read.h"
 #include "scheduler/storage/queue/suppress_read.h"
@@ -49,10 +50,20 @@ static const char *why_suppressed(struct node *n, const struct api_row *row, con
     return cause;
 }
 
+/* The store counts a recipient that was not sent to as failed. */
+static const char *status_of(const struct mail_rcpt *r)
+{
+    if (r->status == MAIL_RCPT_FAILED && r->code == 0 && pr_mail_cause_of_text(r->diagnostic) != MAIL_CAUSE_NR)
+        return "suppressed";
+    bool deleted = r->status == MAIL_RCPT_FAILED && pr_slice_eq_str(r->diagnostic, CMD_DELETED_TEXT);
+    return deleted ? "deleted" : status_names[r->status];
+}
+
+/* The caller closes the object. */
 static void write_recipient(struct pr_buf *b, const struct mail_rcpt *r, struct pr_slice transport,
                             const char *suppressed)
 {
-    pr_json(b, J_OPEN_OBJECT(NULL), J_SLICE("address", r->address), J_STR("status", status_names[r->status]), J_SLICE_IF("orcpt", r->orcpt),
+    pr_json(b, J_OPEN_OBJECT(NULL), J_SLICE("address", r->address), J_STR("status", status_of(r)), J_SLICE_IF("orcpt", r->orcpt),
             J_SLICE_IF("transport", transport), J_SLICE_IF("suppressed", pr_slice_str(suppressed)));
     if (r->notify != 0) {
         pr_json(b, J_OPEN_ARRAY("notify"));
@@ -61,8 +72,7 @@ static void write_recipient(struct pr_buf *b, const struct mail_rcpt *r, struct 
                 pr_json(b, J_STR(NULL, notify_names[i]));
         pr_json(b, J_CLOSE_ARRAY);
     }
-    pr_json(b, J_UINT("code", r->code), J_SLICE("enhanced", r->enhanced), J_SLICE("diagnostic", r->diagnostic), J_SLICE("remote", r->remote),
-            J_CLOSE_OBJECT);
+    pr_json(b, J_UINT("code", r->code), J_SLICE("enhanced", r->enhanced), J_SLICE("diagnostic", r->diagnostic), J_SLICE("remote", r->remote));
 }
 
 /* For mail in quarantine, and mail that began on hold. */
@@ -100,6 +110,8 @@ static const char *why_not_exportable(const struct api_row *row)
     const struct mail_envelope *e = &row->envelope;
     if (row->leased || row->msg.groups_unreported > 0 || e->kind != MAIL_KIND_MESSAGE)
         return "a delivery or a bounce is in progress";
+    if (row->msg.n_held > 0 && row->state != API_HELD)
+        return "only some of its recipients are on hold";
     if (row->n_groups > 0 && pr_conf_is_filter(row->groups[0].domain))
         return "it has yet to pass a content filter";
     for (size_t g = 0; g < row->n_groups; g++)
@@ -126,8 +138,8 @@ static bool waits_at_suspended(const struct node *n, const struct api_row *row)
     return stopped;
 }
 
-/* The caller closes the object. */
-static void write_row(struct pr_buf *b, struct node *n, const struct api_row *row, bool asks_list)
+/* The caller closes the object. f: the filter that has found it; NULL: it was asked for. */
+static void write_row(struct pr_buf *b, struct node *n, const struct api_row *row, const struct api_filter *f)
 {
     const struct mail_envelope *e = &row->envelope;
     char id[WIRE_QUEUE_ID_LEN + 1];
@@ -148,14 +160,20 @@ static void write_row(struct pr_buf *b, struct node *n, const struct api_row *ro
     pr_mail_sender_data_json(&e->data, b);
     pr_json(b, J_OPEN_ARRAY("recipients"));
     for (size_t g = 0; g < row->n_groups; g++)
-        for (size_t i = 0; i < row->groups[g].n_rcpts; i++)
+        for (size_t i = 0; i < row->groups[g].n_rcpts; i++) {
+            const struct api_recipient *r = &row->recipients[g][i];
             write_recipient(b, &row->groups[g].rcpts[i], pr_mail_key_transport(row->groups[g].domain),
-                            asks_list ? why_suppressed(n, row, &row->groups[g].rcpts[i]) : NULL);
+                            f == NULL ? why_suppressed(n, row, &row->groups[g].rcpts[i]) : NULL);
+            if (f != NULL && sched_api_names_recipients(f))
+                pr_json(b, J_BOOL("selected", sched_api_selects(f, row, g, i)));
+            pr_json(b, J_IF(r->held, J_BOOL("held", true)), J_IF(r->deleted, J_BOOL("ending", true)), J_CLOSE_OBJECT);
+        }
     pr_json(b, J_CLOSE_ARRAY);
 }
 
 struct listing {
     struct node *node;
+    const struct api_filter *filter;
     struct pr_buf *out;
     size_t n, limit;
 };
@@ -163,7 +181,7 @@ struct listing {
 static bool on_row(void *data, const struct api_row *row)
 {
     struct listing *l = data;
-    write_row(l->out, l->node, row, false);
+    write_row(l->out, l->node, row, l->filter);
     pr_json(l->out, J_CLOSE_OBJECT);
     return ++l->n < l->limit;
 }
@@ -203,27 +221,18 @@ void sched_api_messages(void *data, const struct pr_http_request *req, struct pr
     struct node *n = data;
     struct api_filter f;
     struct api_cursor at = {0};
-    struct listing l = {.node = n, .out = &out->body};
+    struct listing l = {.node = n, .filter = &f, .out = &out->body};
     uint32_t limit = sched_api_number(req, "limit", LIMIT_DEFAULT);
     if (read_query(req, &f, &at) != 0 || (at.shard > 0 && at.shard >= n->replicas.end)) {
         pr_http_error(out, 400, "bad_query", "cursor is the \"next\" of an earlier answer");
         return;
     }
-    struct pr_config *config = sched_node_config(n);
-    struct pr_buf name = {0};
-    f.config = config;
+    struct filter_data *terms = sched_filter_open(n, &f);
     f.since_ms = sched_tenant_since_ms(n, req);
-    f.destination = sched_api_destination_plain(config, f.destination, &name);
-    struct site_names sites = {.map = {0}};
-    if (f.destination.len > 0)
-        sched_site_names_read(&sites, n);
-    f.sites = &sites;
     l.limit = limit;
     pr_json(&out->body, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("messages"));
     int rc = sched_api_scan(n, &at, &f, SCAN_MAX, on_row, &l);
-    sched_site_names_fini(&sites);
-    pr_config_unref(config);
-    pr_buf_fini(&name);
+    sched_filter_unref(terms);
     if (rc != 0) {
         pr_buf_clear(&out->body);
         sched_api_error_reply(out, rc);
@@ -303,7 +312,7 @@ void sched_api_message(void *data, const struct pr_http_request *req, struct pr_
     if (rc == 0)
         rc = sched_api_read_row(n->replicas.of[shard], &msg, &arena, &row);
     if (rc == 0) {
-        write_row(&out->body, n, &row, true);
+        write_row(&out->body, n, &row, NULL);
         if (sched_api_tenant(req).len == 0) /* the replies there may be about others' mail */
             write_ways(&out->body, n, &row);
         pr_json(&out->body, J_CLOSE_OBJECT, J_END_LINE);

@@ -1,10 +1,14 @@
 /* Reads messages for listings and actions, with filters. */
 #include "common/base/alloc.h"
+#include "common/delivery/replies/provider.h"
 #include "common/mail/address.h"
+#include "common/mail/rcpt_set.h"
 #include "common/mail/routing_key.h"
 #include "common/mail/site.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/names/terms.h"
+#include "scheduler/api/queue/previews.h"
 #include "scheduler/shard/shard_internal.h"
 #include "scheduler/shard/tenure.h"
 
@@ -24,7 +28,7 @@ struct groups {
     struct api_row *row;
     struct pr_arena *arena;
     size_t cap;
-    bool leased;
+    bool leased, any_free; /* any_free: a waiting recipient is not on hold */
     int rc;
 };
 
@@ -34,6 +38,18 @@ static struct pr_qread_group copy_group(const struct pr_qread_group *g, struct p
     c.domain = pr_arena_dup(arena, g->domain);
     c.encoded = pr_arena_dup(arena, g->encoded);
     return c;
+}
+
+static struct api_recipient *recipients_of(struct groups *x, const struct pr_qread_group *g, const struct mail_group *m)
+{
+    struct api_recipient *all = pr_arena_alloc(x->arena, m->n_rcpts * sizeof *all);
+    for (size_t i = 0; i < m->n_rcpts; i++) {
+        const bool waits = m->rcpts[i].status == MAIL_RCPT_PENDING;
+        all[i] = (struct api_recipient){g->group, waits && (x->row->msg.held || (g->rcpts != NULL && g->rcpts[i].held)),
+                                        g->rcpts != NULL && g->rcpts[i].deleted};
+        x->any_free = x->any_free || (waits && !all[i].held);
+    }
+    return all;
 }
 
 static bool on_group(void *data, const struct pr_qread_group *found)
@@ -51,17 +67,14 @@ static bool on_group(void *data, const struct pr_qread_group *found)
         m.rcpts[i].diagnostic = pr_arena_dup(x->arena, m.rcpts[i].diagnostic);
         m.rcpts[i].remote = pr_arena_dup(x->arena, m.rcpts[i].remote);
     }
-    if (row->n_groups == x->cap) {
-        struct mail_group *bigger = pr_arena_alloc(x->arena, (x->cap == 0 ? 4 : x->cap * 2) * sizeof *bigger);
-        if (x->cap > 0)
-            memcpy(bigger, row->groups, row->n_groups * sizeof *bigger);
-        row->groups = bigger;
-        x->cap = x->cap == 0 ? 4 : x->cap * 2;
-    }
+    if (row->n_groups == x->cap)
+        return false; /* a redirect has added groups since the message was read */
+    row->recipients[row->n_groups] = recipients_of(x, &g, &m);
     row->groups[row->n_groups++] = m;
     x->leased = x->leased || g.leased;
     if (g.n_pending > 0) {
-        row->due_ms = PR_MIN(row->due_ms, g.due_ms);
+        if (!g.parked || row->msg.n_held == 0)
+            row->due_ms = PR_MIN(row->due_ms, g.due_ms);
         row->attempts = PR_MAX(row->attempts, g.attempt);
     }
     return true;
@@ -80,8 +93,10 @@ static int read_envelope(struct shard *s, const struct qread_msg *msg, struct pr
 /* A look-up costs a fraction of a scan. */
 static int read_groups(struct shard *s, uint64_t now_ms, struct pr_arena *arena, struct api_row *row)
 {
-    struct groups x = {.row = row, .arena = arena};
+    struct groups x = {.row = row, .arena = arena, .cap = row->msg.n_groups};
     struct pr_qread_group only;
+    row->groups = pr_arena_alloc(arena, x.cap * sizeof *row->groups);
+    row->recipients = (struct api_recipient **)pr_arena_alloc(arena, x.cap * sizeof *row->recipients);
     if (row->msg.n_groups == 1) {
         PR_TRY(pr_qread_group(s->stage, row->msg.msg_id, 0, arena, &only));
         (void)on_group(&x, &only);
@@ -91,7 +106,8 @@ static int read_groups(struct shard *s, uint64_t now_ms, struct pr_arena *arena,
     if (row->due_ms != UINT64_MAX)
         row->due_ms += (uint64_t)sched_shard_ahead_ms(s);
     row->leased = x.leased;
-    row->state = row->msg.held ? API_HELD : x.leased ? API_INFLIGHT : row->due_ms <= now_ms ? API_READY : API_SCHEDULED;
+    bool held = row->msg.held || (row->msg.n_held > 0 && !x.any_free);
+    row->state = held ? API_HELD : x.leased ? API_INFLIGHT : row->due_ms <= now_ms ? API_READY : API_SCHEDULED;
     return x.rc;
 }
 
@@ -103,9 +119,10 @@ int sched_api_read_row(struct shard *s, const struct qread_msg *msg, struct pr_a
 
 bool sched_api_same_address(struct pr_slice have, struct pr_slice asked)
 {
-    if (asked.len > 2 && asked.ptr[0] == '<' && asked.ptr[asked.len - 1] == '>') /* as listings show a sender */
-        asked = pr_slice(asked.ptr + 1, asked.len - 2);
+    asked = sched_term_address(asked);
     size_t a = pr_slice_rfind(have, '@'), b = pr_slice_rfind(asked, '@');
+    if (a != SIZE_MAX && (b == 0 || b == SIZE_MAX) && sched_term_is_domain(asked))
+        return pr_mail_domain_eq(pr_slice_from(have, a + 1), sched_term_domain(asked));
     if (a == SIZE_MAX || b == SIZE_MAX)
         return pr_slice_ieq(have, asked) || (have.len == 0 && pr_slice_eq_str(asked, "<>"));
     return pr_slice_ieq(pr_slice_head(have, a), pr_slice_head(asked, b)) &&
@@ -152,6 +169,9 @@ static bool has_destination(const struct api_filter *f, struct pr_slice key)
     struct pr_buf scratch = {0};
     struct pr_slice own = sched_api_destination_of(f->config, key, &scratch);
     bool found = pr_slice_ieq(own, f->destination) || pr_slice_ieq(sched_site_names_of(f->sites, own), f->destination);
+    if (!found && f->provider.len > 0)
+        found = pr_slice_eq(pr_provider_of_destination(f->rules, sched_site_names_of(f->sites, own)), f->provider) ||
+                pr_slice_eq(pr_provider_of_destination(f->rules, pr_mail_key_domain(key)), f->provider);
     pr_buf_fini(&scratch);
     return found;
 }
@@ -181,19 +201,34 @@ static bool envelope_matches(const struct api_filter *f, const struct api_row *r
            (f->sender.len == 0 || sched_api_same_address(row->envelope.sender, f->sender));
 }
 
+bool sched_api_selects(const struct api_filter *f, const struct api_row *row, size_t group, size_t index)
+{
+    const struct mail_group *g = &row->groups[group];
+    const struct api_recipient *r = &row->recipients[group][index];
+    return g->rcpts[index].status == MAIL_RCPT_PENDING && (!f->by_state || f->state == (r->held ? API_HELD : row->state)) &&
+           (f->recipient.len == 0 || sched_api_same_address(g->rcpts[index].address, f->recipient)) &&
+           sched_api_domain_matches(f, g->domain) && (f->domain.len == 0 || has_destination(f, g->domain)) &&
+           (f->preview == NULL || sched_preview_has(f->preview, row->msg.msg_id, rcpt_place(r->group, index)));
+}
+
+static bool may_have_state(const struct api_filter *f, const struct qread_msg *msg)
+{
+    return !f->by_state || (f->state == API_HELD ? msg->held || msg->n_held > 0 : !msg->held);
+}
+
 bool sched_api_read_match(struct shard *s, const struct api_filter *f, const struct qread_msg *msg,
                           struct pr_arena *arena, struct api_row *ret)
 {
-    bool domain = false, destination = false, recipient = f->recipient.len == 0;
-    if ((f->by_state && msg->held != (f->state == API_HELD)) || read_envelope(s, msg, arena, ret) != 0 ||
-        !envelope_matches(f, ret) || read_groups(s, f->at_ms, arena, ret) != 0)
+    if (!may_have_state(f, msg) || read_envelope(s, msg, arena, ret) != 0 || !envelope_matches(f, ret) ||
+        read_groups(s, f->at_ms, arena, ret) != 0)
         return false;
-    for (size_t g = 0; g < ret->n_groups; g++) {
-        domain = domain || sched_api_domain_matches(f, ret->groups[g].domain);
-        destination = destination || has_destination(f, ret->groups[g].domain);
-        recipient = recipient || has_recipient(&ret->groups[g], f->recipient);
-    }
-    return domain && destination && recipient && (!f->by_state || f->state == ret->state);
+    if (!sched_api_names_recipients(f) && f->preview == NULL)
+        return ret->n_groups > 0;
+    for (size_t g = 0; g < ret->n_groups; g++)
+        for (size_t i = 0; i < ret->groups[g].n_rcpts; i++)
+            if (sched_api_selects(f, ret, g, i))
+                return true;
+    return false;
 }
 
 void sched_api_error_reply(struct pr_http_response *out, int rc)

@@ -38,7 +38,7 @@ static json_t *describe_group(struct shard *s, const struct api_row *row, const 
     enum wait_reason reason = due_ms > pr_clock_now().wall.ms ? reason_to_be_later(row, &last) : WAIT_NONE;
     const struct sched_times t = sched_times_of(&row->envelope, row->msg.received_ms);
     pr_json(&text,
-            J_OBJECT(NULL, J_UINT("reason", row->msg.held ? WAIT_HELD : reason), J_UINT("due_ms", due_ms),
+            J_OBJECT(NULL, J_UINT("reason", row->msg.held || g->parked ? WAIT_HELD : reason), J_UINT("due_ms", due_ms),
                      J_SLICE("reply", last.diagnostic), J_UINT("expiry_ms", row->msg.expiry_ms),
                      J_UINT("last_expiry_ms", sched_times_last_expiry(&t, row->msg.received_ms, row->msg.expiry_ms)),
                      J_UINT("arrival_ms", row->arrival_ms), J_SLICE("owner", row->envelope.tenant)));

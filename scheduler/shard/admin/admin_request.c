@@ -41,6 +41,8 @@ void sched_admin_request_unref(struct admin_request *r)
     }
     if (r->listing.visitor.free != NULL)
         r->listing.visitor.free(r->listing.visitor.data);
+    if (r->selection.release != NULL)
+        r->selection.release(r->selection.filter);
     pr_free(r->listing.destinations);
     pr_free(r->listing.sizes);
     pr_free(r->listing.only);

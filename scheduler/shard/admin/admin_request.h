@@ -115,24 +115,29 @@ struct admin_snapshot {
 };
 /* Of an action by filter, whose messages come in many requests. */
 struct admin_selection {
-    /* HOLD, DELETE: until the last request, no such message leaves. It is called on the shard's thread; may be NULL. */
-    bool (*selects)(struct shard *s, const void *filter, uint64_t msg_id);
-    const void *filter; /* in edit_arena */
-    uint64_t end;       /* only lower ids are selected; it also names the action. The shard replaces 0 */
+    /* HOLD, DELETE: until the last request, no such message leaves. It is called on the shard's thread; may be NULL.
+     * It appends the selected recipients to `only` (rcpt_set.h). */
+    bool (*selects)(struct shard *s, const void *filter, uint64_t msg_id, struct pr_buf *only);
+    void *filter;                  /* in edit_arena */
+    void (*release)(void *filter); /* called with the request's last reference; may be NULL */
+    uint64_t end;                  /* only lower ids are selected. The shard replaces 0 */
+    uint64_t name;                 /* of the action, together with `end` */
     bool last;
     uint64_t patience_ms; /* DELETE waits so long for transactions that have begun */
     size_t intercepted;   /* result: further messages that were changed because they were about to leave */
+    size_t intercepted_recipients;
 };
 
 struct admin_request {
     enum admin_action action;
     uint64_t *ids; /* RETRY to REQUEUE, WHERE, WAYS; owned */
     size_t n_ids;
-    char *destination;   /* FLUSH: NULL for all; DESTINATIONS: a domain whose site is wanted, or NULL; owned */
-    char *by, *reason;   /* SUSPEND, RETRY to REQUEUE: owned */
-    bool no_notice;      /* BOUNCE: the sender gets no bounce message */
-    char *silence;       /* FORGET: key of one; NULL: all of `destination`; owned */
-    struct pr_slice *to; /* REDIRECT: addresses; in edit_arena */
+    struct pr_slice *only; /* RETRY to REQUEUE: the recipients of each (rcpt_set.h); in edit_arena. NULL: all */
+    char *destination;     /* FLUSH: NULL for all; DESTINATIONS: a domain whose site is wanted, or NULL; owned */
+    char *by, *reason;     /* SUSPEND, RETRY to REQUEUE: owned */
+    bool no_notice;        /* BOUNCE: the sender gets no bounce message */
+    char *silence;         /* FORGET: key of one; NULL: all of `destination`; owned */
+    struct pr_slice *to;   /* REDIRECT: addresses; in edit_arena */
     size_t n_to;
     struct readdress *readdress; /* REQUEUE: look-ups for all their addresses; owned */
     const struct cmd *command;   /* WRITE; in edit_arena */
@@ -146,6 +151,9 @@ struct admin_request {
     /* Results, valid after sched_admin_request_run returned 0. */
     size_t changed;         /* number of messages changed; with FLUSH of messages waiting */
     size_t busy;            /* messages left alone because they are being delivered */
+    size_t ending;          /* DELETE: messages whose running attempt is their last */
+    size_t recipients;      /* of the changed and the ending messages */
+    size_t too_early;       /* messages that cannot be changed in part before the cluster has WIRE_LEVEL_0_7 */
     size_t gone;            /* messages that had left the queue */
     char *site;             /* DESTINATIONS: the destination that the domain `destination` shares; NULL: none; owned */
     struct admin_way *ways; /* WAYS; in edit_arena */

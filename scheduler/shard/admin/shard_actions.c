@@ -1,11 +1,14 @@
 /* Each message is changed by a command. At most a few hundred are open at a time, so that they do not delay others in
- * the log. A hold or deletion also waits until deliverers have given back the jobs that they have not begun.
+ * the log. A hold or deletion also waits until deliverers have given back the jobs that they have not begun. A job
+ * that has begun is the last one of a deleted recipient.
  *
  * One by filter takes many requests. Meanwhile its filter stays here, and a selected message that is about to be issued
  * is held or deleted instead. So other mail of the same flows goes on. */
 #include "scheduler/shard/admin/shard_actions.h"
 
 #include "common/base/alloc.h"
+#include "common/mail/rcpt_set.h"
+#include "common/wire/version.h"
 #include "scheduler/shard/admin/shard_admin.h"
 #include "scheduler/shard/reports/confirmations.h"
 #include "scheduler/shard/reports/shard_history.h"
@@ -20,6 +23,8 @@ enum { OPEN_MAX = 512, BOUNCES_OPEN_MAX = 32, LOOK_MS = 20, ABANDONED_MS = 10000
 struct admin_wait {
     struct admin_request *request; /* a reference */
     uint64_t msg_id;
+    struct pr_slice only; /* its recipients; borrowed from the request, or for a withheld job from the turn */
+    bool lets_finish;
     struct sched_ref job; /* that was withheld; zero: the request has named the message */
     pr_mono since;
     enum sm_end end; /* how the message ends, if this ends it */
@@ -28,7 +33,7 @@ struct admin_wait {
 
 struct filter {
     struct admin_request *first; /* a reference */
-    size_t intercepted;
+    size_t intercepted, recipients;
     pr_mono until;
 };
 
@@ -42,7 +47,7 @@ struct shard_actions {
 
 /* ---- what deliverers have ---- */
 
-enum whereabouts { IN_QUEUE, OUT_OF_REACH, BEGUN, MAY_COME_BACK };
+enum whereabouts { IN_QUEUE, OUT_OF_REACH, BEGUN, MAY_COME_BACK, UNREADABLE };
 
 static enum whereabouts whereabouts_of_group(struct shard *s, uint64_t msg_id, uint16_t group)
 {
@@ -67,12 +72,14 @@ static enum whereabouts whereabouts_of(struct shard *s, const struct admin_wait 
     int rc = pr_qread_message(s->stage, w->msg_id, &s->turn, &m);
     for (uint32_t i = 0; i < m.n_groups && (rc == 0 || rc == PR_ENOTFOUND); i++) {
         bool withheld = w->job.msg_id != 0 && w->job.group == i;
-        enum whereabouts one = withheld ? IN_QUEUE : whereabouts_of_group(s, w->msg_id, (uint16_t)i);
+        enum whereabouts one = withheld || !pr_rcpt_set_has_group(w->only, (uint16_t)i)
+                                   ? IN_QUEUE
+                                   : whereabouts_of_group(s, w->msg_id, (uint16_t)i);
         bool too_late = one == BEGUN && w->request->action == ADMIN_HOLD && w->job.msg_id == 0;
         all = too_late ? all : PR_MAX(all, one);
         rc = pr_qread_group(s->stage, w->msg_id, (uint16_t)i, &s->turn, &g);
     }
-    return rc == 0 || rc == PR_ENOTFOUND ? all : OUT_OF_REACH;
+    return rc == 0 || rc == PR_ENOTFOUND ? all : UNREADABLE;
 }
 
 /* False: no deliverer has the message. */
@@ -94,7 +101,8 @@ static struct filter *filter_of(const struct shard *s, const struct admin_reques
 {
     for (size_t i = 0; r->selection.selects != NULL && i < s->actions->filters.n; i++) {
         struct filter *f = &s->actions->filters.items[i];
-        if (f->first->selection.end == r->selection.end && strcmp(f->first->by, r->by) == 0)
+        if (f->first->selection.end == r->selection.end && f->first->selection.name == r->selection.name &&
+            strcmp(f->first->by, r->by) == 0)
             return f;
     }
     return NULL;
@@ -106,11 +114,26 @@ static void end_filter(struct shard_actions *x, struct filter *f)
     *f = x->filters.items[--x->filters.n];
 }
 
+static bool selects(struct shard *s, const struct admin_request *r, uint64_t msg_id, struct pr_slice *ret_only)
+{
+    struct pr_buf only = {0};
+    bool found = msg_id < r->selection.end && r->selection.selects(s, r->selection.filter, msg_id, &only);
+    *ret_only = pr_arena_take(&s->turn, &only);
+    return found;
+}
+
+/* Members that run 0.6.0 can return single recipients, but change only whole messages. */
+static bool is_too_early(struct shard *s, const struct admin_wait *w)
+{
+    return w->only.len > 0 && w->request->action != ADMIN_BOUNCE && !sched_shard_may_use(s, WIRE_LEVEL_0_7);
+}
+
 static struct admin_request *request_that_stops(struct shard *s, uint64_t msg_id)
 {
     for (size_t i = 0; i < s->actions->filters.n; i++) {
         struct admin_request *r = s->actions->filters.items[i].first;
-        if (msg_id < r->selection.end && r->selection.selects(s, r->selection.filter, msg_id))
+        struct admin_wait w = {.request = r};
+        if (selects(s, r, msg_id, &w.only) && !is_too_early(s, &w))
             return r;
     }
     return pr_map_get(&s->actions->awaited_ids, msg_id);
@@ -135,7 +158,8 @@ static void finish(struct shard *s, struct admin_request *r)
     struct filter *f = filter_of(s, r);
     if (f != NULL) {
         r->selection.intercepted = f->intercepted;
-        *f = (struct filter){f->first, 0, pr_mono_add(pr_clock_now().mono, ABANDONED_MS)};
+        r->selection.intercepted_recipients = f->recipients;
+        *f = (struct filter){f->first, .until = pr_mono_add(pr_clock_now().mono, ABANDONED_MS)};
         if (r->selection.last)
             end_filter(s->actions, f);
     }
@@ -147,7 +171,14 @@ static void go_on(struct shard *s, struct admin_request *r)
     /* The limit for bounces is lower, because each contains a copy of its message. */
     size_t open_max = r->action == ADMIN_BOUNCE ? BOUNCES_OPEN_MAX : OPEN_MAX;
     while (!r->done && r->next < r->n_ids && r->open < open_max) {
-        const struct admin_wait w = {.request = r, .msg_id = r->ids[r->next++]};
+        struct admin_wait w = {.request = r, .msg_id = r->ids[r->next]};
+        if (r->only != NULL)
+            w.only = r->only[r->next];
+        r->next++;
+        if (is_too_early(s, &w)) {
+            r->too_early++;
+            continue;
+        }
         if (r->action == ADMIN_DELETE && recall(s, w))
             continue;
         int rc = propose(s, w); /* after an error the message stays unchanged */
@@ -164,7 +195,7 @@ void sched_shard_act(struct shard *s, struct admin_request *r)
         r->selection.end = sched_shard_next_id(s, sched_shard_now(s).wall);
     if (r->selection.selects != NULL && filter_of(s, r) == NULL) {
         *SHARD_APPEND(s->actions->filters) =
-            (struct filter){sched_admin_request_ref(r), 0, pr_mono_add(pr_clock_now().mono, ABANDONED_MS)};
+            (struct filter){sched_admin_request_ref(r), .until = pr_mono_add(pr_clock_now().mono, ABANDONED_MS)};
         sched_take_back_stopped(s);
     }
     go_on(s, r);
@@ -174,18 +205,26 @@ static void applied(struct shard *s, void *data, const struct fsm_effect *f)
 {
     const struct admin_wait *w = data;
     struct admin_request *r = w->request;
+    const bool ending = f->type == FSM_ADMIN_DONE && f->admin.ending;
+    const size_t recipients = f->type == FSM_ADMIN_DONE ? f->admin.recipients : f->report.n_ended;
     if (f->status == FSM_OK)
         sched_shard_note_act(s, r, w->msg_id);
     if (w->job.msg_id != 0) {
         struct filter *filter = filter_of(s, r);
-        if (filter != NULL)
+        if (filter != NULL) {
             filter->intercepted += f->status == FSM_OK;
+            filter->recipients += recipients;
+        }
         return;
     }
-    if (r->done || (f->status == FSM_OK && w->more && propose(s, *w) == 0))
+    if (r->done)
+        return;
+    r->recipients += recipients;
+    if (f->status == FSM_OK && w->more && propose(s, *w) == 0)
         return;
     r->open--;
-    r->changed += f->status == FSM_OK;
+    r->changed += f->status == FSM_OK && !ending;
+    r->ending += ending;
     r->busy += f->status == FSM_LEASED;
     r->gone += f->status == FSM_GONE;
     if (r->action == ADMIN_HOLD && s->leading)
@@ -216,7 +255,7 @@ static const struct waiter_ops ops = {
 static int propose_return(struct shard *s, struct admin_wait *w)
 {
     struct shard_return x;
-    PR_TRY(sched_shard_return(s, w->msg_id, pr_slice_str(w->request->reason), w->request->no_notice, &x));
+    PR_TRY(sched_shard_return(s, w->msg_id, w->only, pr_slice_str(w->request->reason), w->request->no_notice, &x));
     w->end = x.unreported ? SM_END_DISCARDED : SM_END_BOUNCED;
     w->more = x.more;
     PR_TRY(sched_shard_propose(s, &x.command, &ops, w));
@@ -239,7 +278,9 @@ static int propose_change(struct shard *s, const struct admin_wait *w)
     bool files = action == ADMIN_RETRY || action == ADMIN_RELEASE;
     struct cmd c = {.type = commands[action],
                     .admin = {.msg_id = w->msg_id,
-                              .due_ms = files ? sched_shard_earliest(s, w->msg_id) : sched_shard_now(s).wall.ms}};
+                              .due_ms = files ? sched_shard_earliest(s, w->msg_id) : sched_shard_now(s).wall.ms,
+                              .only = w->only,
+                              .lets_finish = w->lets_finish}};
     return sched_shard_propose(s, &c, &ops, w);
 }
 
@@ -248,7 +289,7 @@ static int propose(struct shard *s, struct admin_wait w)
     struct admin_request *r = w.request;
     w.end = SM_END_DELETED;
     if (r->action == ADMIN_REDIRECT || r->action == ADMIN_REQUEUE)
-        PR_TRY(sched_shard_replace(s, r, w.msg_id, &ops, &w));
+        PR_TRY(sched_shard_replace(s, r, w.msg_id, w.only, &ops, &w));
     else
         PR_TRY(r->action == ADMIN_BOUNCE ? propose_return(s, &w) : propose_change(s, &w));
     (void)sched_admin_request_ref(r);
@@ -260,7 +301,8 @@ static int propose(struct shard *s, struct admin_wait w)
 /* The core keeps a refused job aside for a second, in which its request finds it in the queue. */
 static void intercept(struct shard *s, struct admin_wait w)
 {
-    if (filter_of(s, w.request) != NULL && whereabouts_of(s, &w) == IN_QUEUE && propose(s, w) == 0)
+    if (filter_of(s, w.request) != NULL && selects(s, w.request, w.msg_id, &w.only) && !is_too_early(s, &w) &&
+        whereabouts_of(s, &w) == IN_QUEUE && propose(s, w) == 0)
         s->actions->open++;
     else
         sched_issue_done(s->sched, sched_shard_now(s), &w.job, false);
@@ -277,7 +319,8 @@ static bool end_wait(struct shard *s, struct admin_wait w)
         (at == OUT_OF_REACH && waited_ms < CONFIRM_MS && sched_take_back_awaits(s, TAKE_BACK_STOPPED)))
         return false;
     r->awaited--;
-    if (r->action == ADMIN_DELETE && at == IN_QUEUE)
+    w.lets_finish = at != IN_QUEUE && at != UNREADABLE && sched_shard_may_use(s, WIRE_LEVEL_0_7);
+    if (r->action == ADMIN_DELETE && (at == IN_QUEUE || w.lets_finish))
         r->open += propose(s, w) == 0;
     else if (at != IN_QUEUE)
         r->busy++;

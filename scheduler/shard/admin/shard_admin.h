@@ -8,9 +8,9 @@ void sched_shard_on_admin(struct shard *s, struct admin_request *r);
 /* shard_listing.c: ADMIN_DESTINATIONS */
 void sched_shard_list(struct shard *s, struct admin_request *r);
 
-/* shard_replace.c: proposes the command of ADMIN_REDIRECT or ADMIN_REQUEUE with this waiter.
+/* shard_replace.c: proposes the command of ADMIN_REDIRECT or ADMIN_REQUEUE for the recipients `only`, with this waiter.
  * PR_EAGAIN: the message is being delivered. */
 PR_MUST_USE int sched_shard_replace(struct shard *s, const struct admin_request *r, uint64_t msg_id,
-                                    const struct waiter_ops *ops, const void *data);
+                                    struct pr_slice only, const struct waiter_ops *ops, const void *data);
 
 #endif

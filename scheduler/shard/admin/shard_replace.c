@@ -2,6 +2,7 @@
  * make of the present ones (requeue). Like a new message it gets sources, a lifetime and an immediate attempt; its id
  * and content stay. The command contains the state it was based on, which is checked when it is applied. So if a result
  * changes that state first, the operator only has to repeat the request. */
+#include "common/mail/rcpt_set.h"
 #include "scheduler/shard/admin/shard_admin.h"
 
 #include "common/conf/delivery/local.h"
@@ -29,6 +30,9 @@ struct waiting {
     bool leased;
     struct pr_slice filter; /* the content filter that it waits for; empty: none */
     struct pr_slice hosted; /* ingress.hosted.route: a recipient keeps it as long as its domain stays */
+    struct pr_slice only;   /* the recipients that are replaced (rcpt_set.h) */
+    struct wire_enqueue_group *kept; /* the domains of the message, if some recipients stay */
+    size_t n_kept;
 };
 
 static void add(struct waiting *x, const struct mail_rcpt *r)
@@ -53,12 +57,16 @@ static bool on_group(void *data, const struct pr_qread_group *group)
     struct mail_group m;
     if (pr_qread_group_decode(group, x->arena, &m) != 0)
         return true;
+    if (x->only.len > 0)
+        x->kept[x->n_kept++].domain = pr_arena_dup(x->arena, group->domain);
+    if (!pr_rcpt_set_has_group(x->only, group->group))
+        return true;
     x->leased = x->leased || group->leased;
     if (pr_conf_is_filter(m.domain))
         x->filter = pr_arena_dup(x->arena, m.domain);
     for (size_t i = 0; i < m.n_rcpts; i++) {
         m.rcpts[i].way = pr_slice_eq(pr_mail_key_domain(m.domain), x->hosted) ? x->hosted : pr_slice("", 0);
-        if (m.rcpts[i].status == MAIL_RCPT_PENDING)
+        if (m.rcpts[i].status == MAIL_RCPT_PENDING && pr_rcpt_set_has(x->only, group->group, i))
             add(x, &m.rcpts[i]);
     }
     return true;
@@ -103,7 +111,8 @@ static int requeue(const struct admin_request *r, const struct waiting *from, st
     const struct pr_slice *sender = sched_readdress_find(r->readdress, MAIL_REWRITE_SENDER, e->sender, &n);
     if (sender == NULL)
         return PR_ECONFLICT;
-    e->sender = sender[0];
+    if (from->only.len == 0) /* it is also that of the others */
+        e->sender = sender[0];
     for (size_t i = 0; i < from->n; i++) {
         const struct pr_slice *now =
             sched_readdress_find(r->readdress, MAIL_REWRITE_RECIPIENT, from->rcpts[i].address, &n);
@@ -190,22 +199,24 @@ static void encode_groups(struct shard *s, const struct mail_envelope *e, struct
     }
 }
 
-static int propose(struct shard *s, const struct qread_msg *msg, const struct mail_envelope *e, uint32_t n_pending,
+static int propose(struct shard *s, const struct qread_msg *msg, const struct mail_envelope *e, const struct waiting *from,
                    const struct waiter_ops *ops, const void *data)
 {
     struct pr_buf envelope = {0};
-    struct wire_enqueue_group *groups = pr_arena_zalloc(&s->turn, e->n_groups * sizeof *groups);
+    struct wire_enqueue_group *groups = pr_arena_zalloc(&s->turn, (e->n_groups + from->n_kept) * sizeof *groups);
     struct cmd_group *commands = pr_arena_zalloc(&s->turn, e->n_groups * sizeof *commands);
     if (e->n_groups > CMD_GROUPS_MAX)
         return PR_ETOOBIG;
     encode_groups(s, e, groups, commands);
+    for (size_t i = 0; i < from->n_kept; i++) /* the message has one choice of sources for all its routes */
+        groups[e->n_groups + i] = from->kept[i];
     pr_wire_envelope_encode(e, &envelope);
     struct wire_enqueue_item it = {.tenant = e->tenant,
                                    .pool = e->pool,
                                    .class_ = e->class_,
                                    .envelope = pr_arena_take(&s->turn, &envelope),
                                    .groups = groups,
-                                   .n_groups = e->n_groups};
+                                   .n_groups = e->n_groups + from->n_kept};
     struct sched_times times = sched_shard_times(s, msg->envelope, msg->received_ms);
     uint64_t lifetime = e->sender.len == 0 ? s->config->queue.bounce_lifetime_ms : sched_shard_tenant_lifetime(s, e->tenant, e->class_);
     struct cmd_enqueue by = {.msg_id = msg->msg_id,
@@ -218,26 +229,29 @@ static int propose(struct shard *s, const struct qread_msg *msg, const struct ma
                              .groups = commands,
                              .n_groups = (uint32_t)e->n_groups};
     sched_shard_schedule(s, &times, sched_shard_now(s).wall.ms, lifetime, &by, commands);
-    struct cmd c = {.type = CMD_REPLACE, .replace = {msg->n_groups, n_pending, &by}};
+    struct cmd c = {.type = CMD_REPLACE, .replace = {msg->n_groups, (uint32_t)from->n, &by, from->only}};
     int rc = sched_shard_propose(s, &c, ops, data);
     if (rc == 0)
         sched_shard_note_replaced(s, &by, msg->n_groups);
     return rc;
 }
 
-int sched_shard_replace(struct shard *s, const struct admin_request *r, uint64_t msg_id, const struct waiter_ops *ops, const void *data)
+int sched_shard_replace(struct shard *s, const struct admin_request *r, uint64_t msg_id, struct pr_slice only,
+                        const struct waiter_ops *ops, const void *data)
 {
-    struct waiting from = {.arena = &s->turn, .hosted = pr_slice_str(s->config->ingress.hosted.route)}, to = {.arena = &s->turn};
+    struct waiting from = {.arena = &s->turn, .hosted = pr_slice_str(s->config->ingress.hosted.route), .only = only};
+    struct waiting to = {.arena = &s->turn};
     struct mail_envelope *e = pr_arena_zalloc(&s->turn, sizeof *e);
     struct qread_msg msg;
     PR_TRY(sched_shard_read_message(s, msg_id, &msg));
+    from.kept = pr_arena_zalloc(&s->turn, msg.n_groups * sizeof *from.kept);
     PR_TRY(pr_qread_groups(s->stage, msg_id, on_group, &from));
     if (pr_wire_envelope_decode(msg.envelope, &s->turn, e) != 0 || from.n == 0)
         return PR_ENOTFOUND;
     if (from.leased)
         return PR_EAGAIN;
-    if ((r->action == ADMIN_REDIRECT ? redirect(r, &from, &to) : requeue(r, &from, &to, e)) != 0 || !choose_transport(s->config, r, e) ||
-        route(s, r, e, &to) != 0)
+    if ((r->action == ADMIN_REDIRECT ? redirect(r, &from, &to) : requeue(r, &from, &to, e)) != 0 ||
+        (only.len == 0 && !choose_transport(s->config, r, e)) || route(s, r, e, &to) != 0)
         return PR_ECONFLICT;
     for (size_t i = 0; i < to.n; i++)
         e->smtputf8 = e->smtputf8 || !pr_is_ascii(to.rcpts[i].address);
@@ -248,5 +262,5 @@ int sched_shard_replace(struct shard *s, const struct admin_request *r, uint64_t
         pr_mail_envelope_gather(e, from.filter, &s->turn);
     else if (e->verp || e->unsubscribe || e->placeholder.len > 0)
         (void)pr_mail_envelope_separate(e, CMD_GROUPS_MAX, &s->turn);
-    return propose(s, &msg, e, (uint32_t)from.n, ops, data);
+    return propose(s, &msg, e, &from, ops, data);
 }

@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "scheduler/shard/reports/shard_history.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_parts.h"
 
@@ -25,9 +26,15 @@ static void failed(struct shard *s, void *data, int error)
         *SHARD_APPEND(s->repeat->list) = *(const struct again *)data;
 }
 
+/* A message that was deleted during its attempt ends with the lease. */
+static void caused(struct shard *s, void *data, const struct fsm_effect *f)
+{
+    sched_shard_note_effect(s, f, ((const struct again *)data)->ref.msg_id, SM_END_DELETED, true);
+}
+
 void sched_shard_again_propose(struct shard *s, enum cmd_type type, const struct cmd_attempt_ref *ref)
 {
-    static const struct waiter_ops ops = {.size = sizeof(struct again), .failed = failed};
+    static const struct waiter_ops ops = {.size = sizeof(struct again), .caused = caused, .failed = failed};
     struct cmd c = {.type = type};
     if (type == CMD_RELEASE_LEASE)
         c.release = *ref;

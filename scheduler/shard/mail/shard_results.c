@@ -187,6 +187,7 @@ struct work {
     struct cmd_rcpt_result *out;
     size_t n_open;   /* recipients it decides: those still pending in the store */
     size_t n_pending, n_aborted, n_failed, n_untried;
+    bool any_held, any_deleted; /* of those that stay pending, during the attempt */
     const struct pr_conf_source *failed_relay; /* of its pool; or NULL */
     bool null_sender; /* set when a recipient failed */
 };
@@ -245,6 +246,10 @@ static bool take_outcomes(struct shard *s, struct work *w)
             continue;
         w->n_open++;
         w->n_pending += outcome == MAIL_OUTCOME_TEMP || outcome == MAIL_OUTCOME_ABORTED;
+        if (w->group.rcpts != NULL && (outcome == MAIL_OUTCOME_TEMP || outcome == MAIL_OUTCOME_ABORTED)) {
+            w->any_held = w->any_held || w->group.rcpts[r->index].held;
+            w->any_deleted = w->any_deleted || w->group.rcpts[r->index].deleted;
+        }
         w->n_aborted += outcome == MAIL_OUTCOME_ABORTED;
         w->n_failed += outcome == MAIL_OUTCOME_PERM;
         if (outcome == MAIL_OUTCOME_TEMP && is_untried(r)) {
@@ -428,7 +433,8 @@ static void on_result(struct shard *s, const struct peer *from, const struct wir
                              .unheard = unreached || is_unheard(in),
                              .unreached = unreached,
                              .site_failure = in->scope == MAIL_SCOPE_SITE && w.n_pending > 0,
-                             .expiry = {sched_shard_spared_ms(s, w.msg.msg_id) > 0 || w.msg.held || aborted || w.n_pending == 0
+                             .expiry = {sched_shard_spared_ms(s, w.msg.msg_id) > 0 || w.msg.held || w.any_held || w.any_deleted ||
+                                                aborted || w.n_pending == 0
                                             ? 0 : sched_shard_flow_expiry(s, &w.msg, w.group.flow_id)}};
     sched_shard_slow_paths_job_ends(s, &ref, in);
     struct pr_slice pool = {0};
@@ -469,7 +475,7 @@ static void on_result(struct shard *s, const struct peer *from, const struct wir
     enum sm_end failure = decision.expire ? SM_END_EXPIRED : w.null_sender ? SM_END_DISCARDED : SM_END_BOUNCED;
     struct result_wait wait = {.peer = *from,
                                .ref = ref,
-                               .end = w.n_failed > 0 ? failure : SM_END_DELIVERED,
+                               .end = w.n_failed > 0 ? failure : w.any_deleted ? SM_END_DELETED : SM_END_DELIVERED,
                                .kind = w.envelope.kind,
                                .failed = w.n_failed > 0,
                                .bounce = c.result.bounce != NULL,

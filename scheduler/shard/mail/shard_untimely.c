@@ -51,7 +51,7 @@ static int expire_recipients(struct shard *s, struct cmd_result *r)
     PR_TRY(pr_qread_group_decode(&stored, &s->turn, &g));
     r->rcpts = pr_arena_alloc(&s->turn, g.n_rcpts * sizeof *r->rcpts);
     for (uint32_t i = 0; i < g.n_rcpts; i++)
-        if (g.rcpts[i].status == MAIL_RCPT_PENDING)
+        if (g.rcpts[i].status == MAIL_RCPT_PENDING && (stored.rcpts == NULL || !stored.rcpts[i].held))
             r->rcpts[r->n_rcpts++] =
                 (struct cmd_rcpt_result){.index = i,
                                          .outcome = MAIL_OUTCOME_PERM,

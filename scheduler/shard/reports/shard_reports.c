@@ -6,6 +6,7 @@
 
 #include "common/base/alloc.h"
 #include "common/mail/dsn/dsn.h"
+#include "common/mail/rcpt_set.h"
 #include "common/wire/version.h"
 #include "scheduler/shard/limits/shard_schedules.h"
 #include "scheduler/shard/mail/shard_lifetime.h"
@@ -67,7 +68,7 @@ struct gather {
     bool leased;
     bool more;     /* some recipients did not fit: */
     uint32_t next; /* position of the first one left out */
-    struct pr_slice reason; /* RETURN */
+    struct pr_slice reason, only; /* RETURN */
 };
 
 static bool concerns(const struct gather *g, const struct mail_rcpt *r)
@@ -127,8 +128,13 @@ static bool take_rcpt(struct gather *g, uint16_t group, uint32_t index, const st
     return true;
 }
 
-/* The position of a recipient in its message. */
-static uint32_t place_of(uint16_t group, uint32_t index) { return (uint32_t)group << 16 | index; }
+/* A recipient on hold does not expire, and causes no warnings. */
+static bool is_left_out(const struct gather *g, const struct pr_qread_group *group, size_t index)
+{
+    if (g->kind == CMD_REPORT_RETURN)
+        return !pr_rcpt_set_has(g->only, group->group, index);
+    return group->rcpts != NULL && group->rcpts[index].held;
+}
 
 static bool on_group(void *data, const struct pr_qread_group *group)
 {
@@ -136,12 +142,14 @@ static bool on_group(void *data, const struct pr_qread_group *group)
     struct mail_group m;
     if (g->kind == CMD_REPORT_EXPIRE && !sched_shard_flow_is_expired(g->s, g->msg, group->flow_id))
         return true;
+    if (!pr_rcpt_set_has_group(g->only, group->group))
+        return true;
     g->leased = g->leased || group->leased;
     if (g->more || pr_qread_group_decode(group, &g->s->turn, &m) != 0)
         return true;
     for (size_t i = 0; i < m.n_rcpts && !g->more; i++) {
-        uint32_t place = place_of(group->group, (uint32_t)i);
-        if (place < g->from || !concerns(g, &m.rcpts[i]))
+        uint32_t place = rcpt_place(group->group, i);
+        if (place < g->from || is_left_out(g, group, i) || !concerns(g, &m.rcpts[i]))
             continue;
         g->more = !take_rcpt(g, group->group, (uint32_t)i, &m.rcpts[i]);
         g->next = place;
@@ -254,10 +262,10 @@ static void report_rest(struct shard *s, const struct check_wait *w)
         report_from(s, &msg, (struct cmd_report){.kind = w->kind}, w->kind == CMD_REPORT_DELAY ? w->next : 0, false);
 }
 
-int sched_shard_return(struct shard *s, uint64_t msg_id, struct pr_slice reason, bool no_notice,
+int sched_shard_return(struct shard *s, uint64_t msg_id, struct pr_slice only, struct pr_slice reason, bool no_notice,
                        struct shard_return *ret)
 {
-    struct gather g = {.s = s, .kind = CMD_REPORT_RETURN, .reason = reason};
+    struct gather g = {.s = s, .kind = CMD_REPORT_RETURN, .reason = reason, .only = only};
     struct qread_msg msg;
     PR_TRY(sched_shard_read_message(s, msg_id, &msg));
     PR_TRY(gather(&g, &msg));
@@ -308,6 +316,8 @@ static void check_message(struct shard *s, uint64_t msg_id, bool counted)
     struct shard_expiries own = sched_shard_expiries(s, &msg);
     m.part_ms = own.first_ms;
     struct sched_check c = sched_times_check(&m, now, s->config->queue.delay_warning_ms, sched_shard_spared_ms(s, msg_id));
+    if (c.action == SCHED_CHECK_EXPIRE && c.next_ms == 0 && msg.n_held > 0)
+        c.next_ms = now + LAST_TRY_MS; /* those on hold remain */
     struct qread_msg told = msg;
     if (c.action == SCHED_CHECK_WARN)
         told.expiry_ms = own.last_ms;
@@ -322,7 +332,7 @@ void sched_shard_grant_try(struct shard *s, uint64_t msg_id)
 {
     struct qread_msg msg;
     uint64_t now = sched_shard_now(s).wall.ms;
-    if (sched_shard_read_message(s, msg_id, &msg) == 0 && msg.held && now >= msg.expiry_ms)
+    if (sched_shard_read_message(s, msg_id, &msg) == 0 && (msg.held || msg.n_held > 0) && now >= msg.expiry_ms)
         report(s, &msg, CMD_REPORT_NONE, now + LAST_TRY_MS, false);
 }
 

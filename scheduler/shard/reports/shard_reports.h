@@ -18,8 +18,9 @@ struct shard_return {
     bool unreported;    /* there is no sender to inform */
     bool more;          /* the message has more recipients than fit in one command */
 };
-/* Makes the command that returns a message to its sender. PR_EAGAIN: the message is being delivered. */
-PR_MUST_USE int sched_shard_return(struct shard *s, uint64_t msg_id, struct pr_slice reason, bool no_notice,
-                                   struct shard_return *ret);
+/* Makes the command that returns a message to its sender, for the recipients `only` (rcpt_set.h).
+ * PR_EAGAIN: it is being delivered to them. */
+PR_MUST_USE int sched_shard_return(struct shard *s, uint64_t msg_id, struct pr_slice only, struct pr_slice reason,
+                                   bool no_notice, struct shard_return *ret);
 
 #endif

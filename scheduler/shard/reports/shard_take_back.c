@@ -46,16 +46,28 @@ static bool is_listed(struct shard *s, const struct pr_qread_lease *l, const str
     return sched_shard_suppress_any(s, &g);
 }
 
-/* Only a new leader has to look for holds in the store. */
+static bool is_held_or_deleted(struct shard *s, const struct pr_qread_lease *l)
+{
+    struct qread_msg m;
+    struct pr_qread_group g;
+    if (pr_fsm_counters(s->fsm)->held > 0 && pr_qread_message(s->stage, l->msg_id, &s->turn, &m) == 0 && m.held)
+        return true;
+    if (pr_qread_group(s->stage, l->msg_id, l->group, &s->turn, &g) != 0)
+        return false;
+    for (uint32_t i = 0; g.rcpts != NULL && i < g.n_rcpts; i++)
+        if (g.rcpts[i].held || g.rcpts[i].deleted)
+            return true;
+    return false;
+}
+
+/* Only a new leader has to look for holds and deletions in the store. */
 static bool is_stopped(struct shard *s, const struct pr_qread_lease *l)
 {
     const struct sched_ref ref = {l->msg_id, l->group, l->attempt_id};
-    struct qread_msg m;
     bool suspended;
     uint32_t flow = sched_flow_at_lane(s->sched, &ref, &suspended);
     return suspended || sched_shard_campaign_restrains(s, flow, &ref) || sched_shard_action_stops(s, l->msg_id) ||
-           (s->take_back->searched.ms == 0 && pr_fsm_counters(s->fsm)->held > 0 &&
-            pr_qread_message(s->stage, l->msg_id, &s->turn, &m) == 0 && m.held);
+           (s->take_back->searched.ms == 0 && is_held_or_deleted(s, l));
 }
 
 static enum take_back_cause by_slow_path(struct shard *s, const struct pr_qread_lease *l, const struct held_job *j)

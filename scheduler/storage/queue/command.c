@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/endian.h"
 #include "common/mail/heard.h"
+#include "common/mail/rcpt_set.h"
 #include "common/pack/pack.h"
 #include "common/wire/customer.h"
 #include "common/wire/old_callout.h"
@@ -281,6 +282,16 @@ static void put_journal(struct pr_buf *b, const struct cmd_journal *c)
         pr_buf_len32(b, c->entry);
 }
 
+/* Nothing is written for a command that 0.6.0 knows. */
+static int put_part_of(struct pr_buf *b, struct pr_slice only, bool lets_finish)
+{
+    if (only.len == 0 && !lets_finish)
+        return 0;
+    pr_buf_u8(b, lets_finish);
+    pr_buf_len32(b, only);
+    return pr_rcpt_set_valid(only) ? 0 : PR_ETOOBIG;
+}
+
 static int put_payload(struct pr_buf *b, const struct cmd *c)
 {
     switch (c->type) {
@@ -303,7 +314,7 @@ static int put_payload(struct pr_buf *b, const struct cmd *c)
     case CMD_RETRY:
         pr_buf_le64(b, c->admin.msg_id);
         pr_buf_le64(b, c->admin.due_ms);
-        return 0;
+        return put_part_of(b, c->admin.only, c->admin.lets_finish);
     case CMD_GATE_PUT:
     case CMD_GATE_DEL:
         return put_gate(b, c->type, &c->gate);
@@ -323,7 +334,8 @@ static int put_payload(struct pr_buf *b, const struct cmd *c)
     case CMD_REPLACE:
         pr_buf_le32(b, c->replace.seen_groups);
         pr_buf_le32(b, c->replace.seen_pending);
-        return put_enqueue(b, c->replace.by);
+        PR_TRY(put_enqueue(b, c->replace.by));
+        return put_part_of(b, c->replace.only, false);
     case CMD_ERASE:
         pr_buf_len32(b, c->erase);
         return 0;

@@ -50,6 +50,8 @@ enum {
     CMD_CODE_DROPPED = 1,              /* with PERM: it was not sent, and is deleted; the diagnostic says why */
 };
 
+#define CMD_DELETED_TEXT "deleted by an operator"
+
 enum cmd_type {
     CMD_NONE,
     CMD_ENQUEUE,
@@ -213,6 +215,9 @@ enum { CMD_REPORT_HAS_EXPIRY = 0x80 }; /* encoded with the kind */
 struct cmd_admin {
     uint64_t msg_id;
     uint64_t due_ms; /* UNHOLD, RETRY: when the groups are due; DELETE, HOLD: unused */
+    /* These need WIRE_LEVEL_0_7. */
+    struct pr_slice only; /* the recipients (rcpt_set.h); empty: all */
+    bool lets_finish;     /* DELETE: a running attempt goes on, and what it leaves pending is deleted then */
 };
 
 /* Replaces all recipients that are still pending by others. The message keeps its id and content, starts with new expiry and check
@@ -221,6 +226,7 @@ struct cmd_replace {
     uint32_t seen_groups, seen_pending; /* groups it has had so far, and recipients that were pending */
     /* Uses only msg_id, expiry, check, class, tenant, pool, envelope and groups; there must be no token, body or attempt. */
     const struct cmd_enqueue *by;
+    struct pr_slice only; /* as in cmd_admin: only these are replaced and count as seen; the others keep their hold */
 };
 
 struct cmd_gate {

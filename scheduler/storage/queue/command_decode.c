@@ -3,6 +3,7 @@
  * The bytes were written by one of our leaders, but they come back from disks and peers, and a replica that misreads
  * one entry differs from the others for ever. */
 #include "common/mail/heard.h"
+#include "common/mail/rcpt_set.h"
 #include "common/wire/customer.h"
 #include "common/wire/old_callout.h"
 #include "scheduler/storage/queue/command.h"
@@ -272,13 +273,25 @@ static int get_gate(struct pr_slice *in, enum cmd_type type, struct cmd_gate *g)
     return type == CMD_GATE_PUT ? get_blob(in, CMD_GATE_VALUE_MAX, &g->value) : 0;
 }
 
+static int get_part_of(struct pr_slice *in, struct pr_slice *ret_only, bool *ret_lets_finish)
+{
+    if (in->len == 0)
+        return 0;
+    PR_TRY(get_bool(in, ret_lets_finish));
+    PR_TRY(get_blob(in, CMD_ENTRY_HARD_MAX, ret_only));
+    return pr_rcpt_set_valid(*ret_only) && (ret_only->len > 0 || *ret_lets_finish) ? 0 : PR_EPARSE;
+}
+
 static int get_replace(struct pr_slice *in, struct pr_arena *arena, struct cmd_replace *r)
 {
     struct cmd_enqueue *by = pr_arena_zalloc(arena, sizeof *by);
     r->by = by;
     PR_TRY(pr_get_le32(in, &r->seen_groups));
     PR_TRY(pr_get_le32(in, &r->seen_pending));
-    return get_enqueue(in, arena, by);
+    PR_TRY(get_enqueue(in, arena, by));
+    bool lets_finish = false;
+    PR_TRY(get_part_of(in, &r->only, &lets_finish));
+    return lets_finish ? PR_EPARSE : 0;
 }
 
 static int get_notes(struct pr_slice *in, struct pr_arena *arena, struct cmd_notes *n)
@@ -398,7 +411,8 @@ static int get_payload(struct pr_slice *in, struct pr_arena *arena, struct cmd *
     case CMD_DELETE:
     case CMD_RETRY:
         PR_TRY(pr_get_le64(in, &c->admin.msg_id));
-        return pr_get_le64(in, &c->admin.due_ms);
+        PR_TRY(pr_get_le64(in, &c->admin.due_ms));
+        return get_part_of(in, &c->admin.only, &c->admin.lets_finish);
     case CMD_GATE_PUT:
     case CMD_GATE_DEL:
         return get_gate(in, c->type, &c->gate);

@@ -257,11 +257,11 @@ static int apply_command(struct fsm *f, const struct cmd *c)
     case CMD_REPORT:
         return pr_fsm_apply_report(f, &c->report);
     case CMD_HOLD:
-        return pr_fsm_apply_hold(f, c->admin.msg_id);
+        return pr_fsm_apply_hold(f, &c->admin);
     case CMD_UNHOLD:
         return pr_fsm_apply_unhold(f, &c->admin);
     case CMD_DELETE:
-        return pr_fsm_apply_delete(f, c->admin.msg_id);
+        return pr_fsm_apply_delete(f, &c->admin);
     case CMD_RETRY:
         return pr_fsm_apply_retry(f, &c->admin);
     case CMD_GATE_PUT:

@@ -119,6 +119,8 @@ struct fsm_effect {
             enum cmd_type type;
             uint64_t id;    /* message, body or flow */
             uint32_t count; /* groups concerned */
+            uint32_t recipients;
+            bool ending; /* DELETE: some of them go only when their attempt is over */
         } admin;
     };
 };
@@ -137,7 +139,7 @@ struct pr_fsm_packing {
 
 struct pr_fsm_counters {
     uint64_t messages, bytes; /* content bytes */
-    uint64_t held;            /* messages */
+    uint64_t held;            /* messages, also those of which only some recipients are */
     uint64_t groups_waiting;  /* groups with pending recipients: scheduled, leased or held */
     uint64_t leases;
     uint64_t reports_owed;    /* messages that only wait for a report */

@@ -28,6 +28,7 @@ static int to_msg(uint64_t msg_id, struct pr_slice row, struct qread_msg *ret)
     *ret = (struct qread_msg){
         .msg_id = msg_id,
         .held = m.held,
+        .n_held = m.n_held,
         .delay_warned = m.delay_warned,
         .class_ = m.class_,
         .tenant = m.tenant,
@@ -232,6 +233,19 @@ int pr_qread_group_decode(const struct pr_qread_group *g, struct pr_arena *arena
     return 0;
 }
 
+static bool is_marked(const struct qread_rcpt *r) { return r->held || r->resting || r->deleted; }
+
+/* A job needs a recipient. If the last one was marked after the job was issued, the leader takes the job back. */
+static void leave_out_marked(const struct pr_qread_group *g, struct mail_group *job)
+{
+    uint32_t marked = 0;
+    for (uint32_t i = 0; i < g->n_rcpts; i++)
+        marked += is_marked(&g->rcpts[i]);
+    for (uint32_t i = 0; marked > 0 && marked < g->n_pending && i < g->n_rcpts; i++)
+        if (is_marked(&g->rcpts[i]))
+            job->rcpts[i].status = MAIL_RCPT_FAILED;
+}
+
 int pr_qread_group_encode(const struct pr_qread_group *g, struct pr_arena *arena, struct pr_buf *out)
 {
     if (g->rcpts == NULL) {
@@ -239,10 +253,10 @@ int pr_qread_group_encode(const struct pr_qread_group *g, struct pr_arena *arena
         return 0;
     }
     struct mail_group decoded;
-    int err = pr_qread_group_decode(g, arena, &decoded);
-    if (err == 0)
-        pr_wire_group_encode(&decoded, out);
-    return err;
+    PR_TRY(pr_qread_group_decode(g, arena, &decoded));
+    leave_out_marked(g, &decoded);
+    pr_wire_group_encode(&decoded, out);
+    return 0;
 }
 
 /* ----------------------------------------------------------------------------------------------------------- scans */

@@ -20,7 +20,8 @@
 
 struct qread_msg {
     uint64_t msg_id;
-    bool held;
+    bool held;       /* as a whole */
+    uint32_t n_held; /* recipients that are on hold by themselves */
     bool delay_warned;
     enum mail_class class_;
     struct pr_slice tenant, pool;
@@ -38,6 +39,10 @@ struct qread_msg {
 struct qread_rcpt {
     enum mail_rcpt_status status;
     bool reported;
+    /* Only while it is pending. */
+    bool held;
+    bool resting; /* others of its group are tried before their time, and it is not */
+    bool deleted; /* during the running attempt, which is its last */
     uint16_t code;
     struct pr_slice enhanced, diagnostic, remote;
 };
@@ -46,7 +51,7 @@ struct pr_qread_group {
     uint64_t msg_id;
     uint16_t group;
     uint32_t flow_id;
-    bool parked;      /* message held: not in the schedule */
+    bool parked;      /* all its pending recipients are held: not in the schedule */
     bool leased;
     uint64_t due_ms;
     uint32_t attempt; /* attempts made so far */
@@ -76,7 +81,8 @@ PR_MUST_USE int pr_qread_lease(struct stage *s, uint64_t msg_id, uint16_t group,
                                struct pr_qread_lease *ret);
 /* The group as mail_group, its recipients with their present status. */
 PR_MUST_USE int pr_qread_group_decode(const struct pr_qread_group *g, struct pr_arena *arena, struct mail_group *ret);
-/* Appends the group for a job, encoded with the present statuses. A group that was never tried is copied without decoding. */
+/* Appends the group for a job, encoded with the present statuses; recipients that are not to be tried now look finished.
+ * A group that was never tried is copied without decoding. */
 PR_MUST_USE int pr_qread_group_encode(const struct pr_qread_group *g, struct pr_arena *arena, struct pr_buf *out);
 /* packed_with of a message whose parts are stored, but not yet the message itself. */
 PR_MUST_USE int pr_qread_upload(struct stage *s, uint64_t body_id, struct pr_arena *arena, struct pr_slice *ret_packed_with);

@@ -51,7 +51,7 @@ static int end(struct pr_slice in)
 
 enum { MSG_HELD = 1, MSG_WARNED = 2, MSG_KIND = 4 /* it ends with its kind; only after a command that states it */ };
 enum { MSG_PACKED = 8 }; /* its dictionaries and stored size come last */
-enum { MSG_READER = 16 };
+enum { MSG_READER = 16, MSG_SOME_HELD = 32 };
 enum { MSG_PURGES = 128 };
 
 void pr_rec_msg_encode(const struct rec_msg *m, struct pr_buf *out)
@@ -60,7 +60,7 @@ void pr_rec_msg_encode(const struct rec_msg *m, struct pr_buf *out)
     begin(out);
     pr_buf_u8(out, (m->held ? MSG_HELD : 0U) | (m->delay_warned ? MSG_WARNED : 0U) | (has_kind ? MSG_KIND : 0U) |
                        (m->packed_with.len > 0 ? MSG_PACKED : 0U) | (m->purges ? MSG_PURGES : 0U) |
-                       (m->reader_key.len > 0 ? MSG_READER : 0U));
+                       (m->reader_key.len > 0 ? MSG_READER : 0U) | (m->n_held > 0 ? MSG_SOME_HELD : 0U));
     pr_buf_u8(out, (unsigned)m->class_);
     pr_buf_le64(out, m->received_ms);
     pr_buf_le64(out, m->expiry_ms);
@@ -82,6 +82,8 @@ void pr_rec_msg_encode(const struct rec_msg *m, struct pr_buf *out)
         pr_buf_len16(out, m->reader_key);
         pr_buf_le16(out, m->reader_group);
     }
+    if (m->n_held > 0)
+        pr_buf_le32(out, m->n_held);
     if (m->packed_with.len == 0)
         return;
     pr_buf_len16(out, m->packed_with);
@@ -93,7 +95,7 @@ int pr_rec_msg_decode(struct pr_slice in, struct rec_msg *m)
     uint8_t flags;
     READ(get_version(&in));
     READ(pr_get_u8(&in, &flags));
-    if ((flags & ~(MSG_HELD | MSG_WARNED | MSG_KIND | MSG_PACKED | MSG_READER | MSG_PURGES)) != 0)
+    if ((flags & ~(MSG_HELD | MSG_WARNED | MSG_KIND | MSG_PACKED | MSG_READER | MSG_SOME_HELD | MSG_PURGES)) != 0)
         return PR_ECORRUPT;
     m->purges = (flags & MSG_PURGES) != 0;
     m->held = (flags & MSG_HELD) != 0;
@@ -123,6 +125,9 @@ int pr_rec_msg_decode(struct pr_slice in, struct rec_msg *m)
         READ(pr_get_len16(&in, &m->reader_key));
         READ(pr_get_le16(&in, &m->reader_group));
     }
+    m->n_held = 0;
+    if ((flags & MSG_SOME_HELD) != 0 && (pr_get_le32(&in, &m->n_held) != 0 || m->n_held == 0))
+        return PR_ECORRUPT;
     m->packed_with = PR_SLICE_LIT("");
     m->stored_bytes = m->size_bytes;
     if ((flags & MSG_PACKED) != 0) {
@@ -134,10 +139,11 @@ int pr_rec_msg_decode(struct pr_slice in, struct rec_msg *m)
 
 /* ----------------------------------------------------------------------------------------------------------- group */
 
-enum { GROUP_PARKED = 1, GROUP_SIGNED = 2 };
-/* First byte of a recipient: status and two flags. SAME_TEXT: code and texts equal those of the previous recipient, as
+enum { GROUP_PARKED = 1, GROUP_SIGNED = 2, GROUP_RESTS = 4 };
+/* First byte of a recipient: status and flags. SAME_TEXT: code and texts equal those of the previous recipient, as
  * is usual when a whole group fails on its connection. */
-enum { RCPT_STATUS = 0x0f, RCPT_REPORTED = 0x40, RCPT_SAME_TEXT = 0x80 };
+enum { RCPT_STATUS = 0x07, RCPT_REPORTED = 0x40, RCPT_SAME_TEXT = 0x80 };
+enum { RCPT_HELD = 0x08, RCPT_RESTING = 0x10, RCPT_DELETED = 0x20 };
 
 static bool same_text(const struct qread_rcpt *a, const struct qread_rcpt *b)
 {
@@ -150,7 +156,8 @@ static void put_rcpts(struct pr_buf *out, const struct qread_rcpt *rcpts, uint32
     for (uint32_t i = 0; i < n; i++) {
         const struct qread_rcpt *r = &rcpts[i];
         bool same = i > 0 && same_text(r, r - 1);
-        pr_buf_u8(out, (unsigned)r->status | (r->reported ? RCPT_REPORTED : 0U) | (same ? RCPT_SAME_TEXT : 0U));
+        pr_buf_u8(out, (unsigned)r->status | (r->reported ? RCPT_REPORTED : 0U) | (same ? RCPT_SAME_TEXT : 0U) |
+                           (r->held ? RCPT_HELD : 0U) | (r->resting ? RCPT_RESTING : 0U) | (r->deleted ? RCPT_DELETED : 0U));
         if (same)
             continue;
         pr_buf_le16(out, r->code);
@@ -164,7 +171,7 @@ void pr_rec_group_encode(const struct rec_group *g, struct pr_buf *out)
 {
     bool is_signed = g->signed_as.len > 0 && g->n_pending > 0;
     begin(out);
-    pr_buf_u8(out, (g->parked ? GROUP_PARKED : 0U) | (is_signed ? GROUP_SIGNED : 0U));
+    pr_buf_u8(out, (g->parked ? GROUP_PARKED : 0U) | (is_signed ? GROUP_SIGNED : 0U) | (g->rest_due_ms != 0 ? GROUP_RESTS : 0U));
     pr_buf_le32(out, g->flow_id);
     pr_buf_le64(out, g->due_ms);
     pr_buf_le32(out, g->seq);
@@ -176,6 +183,8 @@ void pr_rec_group_encode(const struct rec_group *g, struct pr_buf *out)
     pr_buf_len32(out, g->encoded);
     if (is_signed)
         pr_buf_len16(out, g->signed_as);
+    if (g->rest_due_ms != 0)
+        pr_buf_le64(out, g->rest_due_ms);
     if (g->rcpts != NULL)
         put_rcpts(out, g->rcpts, g->n_rcpts);
 }
@@ -188,7 +197,7 @@ static int get_rcpts(struct pr_slice *in, struct pr_arena *arena, struct rec_gro
         uint8_t first;
         READ(pr_get_u8(in, &first));
         unsigned status = first & RCPT_STATUS;
-        if (status >= MAIL_RCPT_STATUS_NR || (first & ~(RCPT_STATUS | RCPT_REPORTED | RCPT_SAME_TEXT)) != 0)
+        if (status >= MAIL_RCPT_STATUS_NR)
             return PR_ECORRUPT;
         if ((first & RCPT_SAME_TEXT) != 0) {
             if (i == 0)
@@ -202,6 +211,9 @@ static int get_rcpts(struct pr_slice *in, struct pr_arena *arena, struct rec_gro
         }
         r->status = (enum mail_rcpt_status)status;
         r->reported = (first & RCPT_REPORTED) != 0;
+        r->held = (first & RCPT_HELD) != 0;
+        r->resting = (first & RCPT_RESTING) != 0;
+        r->deleted = (first & RCPT_DELETED) != 0;
     }
     return 0;
 }
@@ -211,7 +223,7 @@ int pr_rec_group_decode(struct pr_slice in, struct pr_arena *arena, struct rec_g
     uint8_t flags;
     READ(get_version(&in));
     READ(pr_get_u8(&in, &flags));
-    if ((flags & ~(GROUP_PARKED | GROUP_SIGNED)) != 0)
+    if ((flags & ~(GROUP_PARKED | GROUP_SIGNED | GROUP_RESTS)) != 0)
         return PR_ECORRUPT;
     g->parked = (flags & GROUP_PARKED) != 0;
     READ(pr_get_le32(&in, &g->flow_id));
@@ -226,6 +238,9 @@ int pr_rec_group_decode(struct pr_slice in, struct pr_arena *arena, struct rec_g
     g->signed_as = pr_slice(NULL, 0);
     if ((flags & GROUP_SIGNED) != 0)
         READ(pr_get_len16(&in, &g->signed_as));
+    g->rest_due_ms = 0;
+    if ((flags & GROUP_RESTS) != 0 && (pr_get_le64(&in, &g->rest_due_ms) != 0 || g->rest_due_ms == 0 || in.len == 0))
+        return PR_ECORRUPT;
     g->rcpts = NULL;
     if (in.len == 0 || arena == NULL)
         return 0;

@@ -23,12 +23,14 @@ struct rec_msg {
     uint64_t stored_bytes;       /* of its chunks; recorded only with packed_with */
     struct pr_slice reader_key;  /* the key of its ROW_READER_KEY; empty: it has none */
     uint16_t reader_group;       /* with that: the group whose first recipient is the reader; others may be copies */
+    uint32_t n_held;             /* as in qread_msg */
 };
 
 struct rec_group {
     bool parked; /* held: no row in sched */
     uint32_t flow_id;
     uint64_t due_ms;
+    uint64_t rest_due_ms; /* of its resting recipients; 0: it has none */
     uint32_t seq; /* number of the present sched row; the next one gets seq + 1 */
     uint32_t attempt;
     uint16_t n_rcpts, n_pending, n_unreported;

@@ -128,7 +128,7 @@ static void redirect(struct life *l)
     m.cmd.enqueue.msg_id = id;
     m.cmd.enqueue.body.len = 0;
     commit(l, &(struct cmd){.type = CMD_REPLACE,
-                            .replace = {old.n_groups, each_pending(l, l->lost, id, NULL), &m.cmd.enqueue}});
+                            .replace = {old.n_groups, each_pending(l, l->lost, id, NULL), .by = &m.cmd.enqueue}});
 }
 
 static void hear(struct life *l)

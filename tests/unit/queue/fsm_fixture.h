@@ -229,7 +229,7 @@ static inline enum fsm_status do_release(struct world *w, uint64_t id, uint16_t 
 
 static inline enum fsm_status do_admin(struct world *w, enum cmd_type type, uint64_t id, uint64_t due_ms)
 {
-    struct cmd c = {.type = type, .admin = {id, due_ms}};
+    struct cmd c = {.type = type, .admin = {.msg_id = id, .due_ms = due_ms}};
     world_do(w, &c);
     return status_of(w, FSM_ADMIN_DONE);
 }

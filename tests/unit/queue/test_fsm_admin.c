@@ -100,7 +100,7 @@ static enum fsm_status do_replace(struct world *w, uint64_t id, uint32_t seen_gr
     mail_init(&by, w, n, 1);
     by.cmd.enqueue.msg_id = id;
     by.cmd.enqueue.body = PR_SLICE_LIT("");
-    struct cmd c = {.type = CMD_REPLACE, .replace = {seen_groups, seen_pending, &by.cmd.enqueue}};
+    struct cmd c = {.type = CMD_REPLACE, .replace = {seen_groups, seen_pending, .by = &by.cmd.enqueue}};
     world_do(w, &c);
     return status_of(w, FSM_ADMIN_DONE);
 }

@@ -177,14 +177,14 @@ static void add_replace(struct driver *d, uint64_t id)
     by.cmd.enqueue.n_chunks = 0;
     for (uint32_t i = 0; i < by.cmd.enqueue.n_groups; i++)
         by.groups[i].attempt_id = 0;
-    struct cmd c = {.type = CMD_REPLACE, .replace = {msg.n_groups, pending + (below(d, 8) == 0), &by.cmd.enqueue}};
+    struct cmd c = {.type = CMD_REPLACE, .replace = {msg.n_groups, pending + (below(d, 8) == 0), .by = &by.cmd.enqueue}};
     world_add(d->w, &c);
     pr_arena_fini(&arena);
 }
 
 static void add_other(struct driver *d, uint64_t id)
 {
-    struct cmd c = {.admin = {id, below(d, 2) == 0 ? 0 : d->w->now + below(d, 100000)}};
+    struct cmd c = {.admin = {.msg_id = id, .due_ms = below(d, 2) == 0 ? 0 : d->w->now + below(d, 100000)}};
     switch (below(d, 8)) {
     case 0:
         c.type = CMD_HOLD;

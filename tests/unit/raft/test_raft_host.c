@@ -473,7 +473,7 @@ static void delete_all(struct client *c, uint64_t first, uint64_t last)
 {
     c->total = c->done + 1;
     for (uint64_t id = first; id <= last; id++) {
-        struct cmd cmd = {.type = CMD_DELETE, .admin = {id, 0}};
+        struct cmd cmd = {.type = CMD_DELETE, .admin = {.msg_id = id, .due_ms = 0}};
         assert_int_equal(pr_cmd_batch_add(&c->batch, &cmd), 0);
     }
     struct pr_slice entry = pr_cmd_batch_finish(&c->batch, (pr_wall){1});

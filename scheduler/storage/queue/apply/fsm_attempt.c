@@ -1,6 +1,6 @@
 /* fsm_attempt.c - ISSUE and RELEASE_LEASE: a group gets a lease, which names the one attempt that may deliver it,
  * before the attempt starts. */
-#include "scheduler/storage/queue/apply/fsm_internal.h"
+#include "scheduler/storage/queue/apply/fsm_marks.h"
 
 /* Loads the message and the group; *ret_status is FSM_GONE if one of them does not exist. */
 static int load(struct fsm *f, uint64_t msg_id, uint16_t group, struct fsm_msg *m, struct fsm_group *g,
@@ -56,13 +56,12 @@ int pr_fsm_apply_issue(struct fsm *f, const struct cmd_issue *i)
     return 0;
 }
 
-/* The message was held while the attempt ran: the group is parked now, as if it had been waiting when the hold came. */
-static void park_released(struct fsm *f, struct fsm_msg *m, struct fsm_group *g)
+/* Carries out the holds and deletions that came while the attempt ran. */
+static void catch_up(struct fsm *f, struct fsm_msg *m, struct fsm_group *g)
 {
-    pr_fsm_drop_sched(f, g);
-    g->rec.parked = true;
-    pr_fsm_emit(f, FSM_ROW_GONE, FSM_HELD)->row = pr_fsm_row_of(m, g);
-    pr_fsm_store_group(f, m, g);
+    pr_fsm_end_deleted(f, m, g, false);
+    pr_fsm_store_settled(f, m, g);
+    pr_fsm_store_msg(f, m);
 }
 
 int pr_fsm_apply_release(struct fsm *f, const struct cmd_attempt_ref *r)
@@ -86,7 +85,7 @@ int pr_fsm_apply_release(struct fsm *f, const struct cmd_attempt_ref *r)
         return 0;
     x->attempt.row = pr_fsm_row_of(&m, &g);
     pr_fsm_drop_lease(f, r->msg_id, r->group);
-    if (m.rec.held)
-        park_released(f, &m, &g);
+    if (m.rec.held || g.rec.rcpts != NULL)
+        catch_up(f, &m, &g);
     return 0;
 }

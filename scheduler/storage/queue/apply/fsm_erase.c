@@ -5,6 +5,7 @@
 #include "scheduler/storage/queue/apply/fsm_campaigns.h"
 #include "scheduler/storage/queue/apply/fsm_dictionary.h"
 #include "scheduler/storage/queue/apply/fsm_journal.h"
+#include "scheduler/storage/queue/apply/fsm_marks.h"
 #include "scheduler/storage/queue/apply/fsm_tenants.h"
 #include "scheduler/storage/queue/dictionary_rows.h"
 
@@ -89,6 +90,7 @@ static int edit_recipients(struct fsm *f, const struct wire_edit *e)
         pr_fsm_emit(f, FSM_ROW_GONE, FSM_GONE)->row = pr_fsm_row_of(&m, &g);
         pr_fsm_drop_sched(f, &g);
     }
+    pr_fsm_reschedule(f, &m, &g);
     pr_fsm_store_group(f, &m, &g);
     pr_fsm_store_msg(f, &m);
     return 0;

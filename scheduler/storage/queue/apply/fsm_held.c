@@ -13,9 +13,16 @@ void pr_held_count(struct fsm *f, const struct fsm_msg *m, bool held)
 
 void pr_fsm_set_held(struct fsm *f, struct fsm_msg *m, bool held)
 {
-    if (m->rec.held != held)
+    if (m->rec.held != held && m->rec.n_held == 0)
         pr_held_count(f, m, held);
     m->rec.held = held;
+}
+
+void pr_fsm_set_held_recipients(struct fsm *f, struct fsm_msg *m, uint32_t n)
+{
+    if ((m->rec.n_held > 0) != (n > 0) && !m->rec.held)
+        pr_held_count(f, m, n > 0);
+    m->rec.n_held = n;
 }
 
 void pr_held_encode(const struct pr_fsm_counters *c, struct pr_buf *out)
@@ -39,7 +46,7 @@ static int count_all(struct fsm *f)
     for (; err == 0 && pr_stage_iter_valid(it); pr_stage_iter_next(it)) {
         struct rec_msg m;
         err = pr_rec_msg_decode(pr_stage_iter_value(it), &m);
-        if (err == 0 && m.held)
+        if (err == 0 && fsm_has_hold(&m))
             f->counters.shown.held_bytes += m.size_bytes;
     }
     if (err == 0)

@@ -135,7 +135,7 @@ struct fsm_group {
     uint16_t index;
     struct rec_group rec;
     bool had_pending, had_unreported;
-    uint16_t stored_pending;
+    uint16_t stored_pending, stored_held;
 };
 
 /* Adds an effect of the present command; never NULL. */
@@ -152,6 +152,8 @@ void pr_fsm_drop_lease(struct fsm *f, uint64_t msg_id, uint16_t group);
 /* The group's schedule row under its present flow, due time and seq. */
 void pr_fsm_put_sched(struct fsm *f, const struct fsm_msg *m, const struct fsm_group *g);
 void pr_fsm_drop_sched(struct fsm *f, const struct fsm_group *g);
+/* Files a group that has no row, under a new key. due_ms 0: now. */
+void pr_fsm_refile(struct fsm *f, const struct fsm_msg *m, struct fsm_group *g, uint64_t due_ms);
 /* Removes that row and the lease, which may be NULL, and tells the leader. */
 void pr_fsm_unschedule(struct fsm *f, const struct fsm_msg *m, const struct fsm_group *g, const struct rec_lease *lease);
 struct fsm_row pr_fsm_row_of(const struct fsm_msg *m, const struct fsm_group *g);
@@ -171,7 +173,9 @@ void pr_fsm_move_check(struct fsm *f, struct fsm_msg *m, uint64_t check_ms);
 PR_MUST_USE int pr_ages_load(struct fsm *f);
 
 /* fsm_held.c */
+static inline bool fsm_has_hold(const struct rec_msg *m) { return m->held || m->n_held > 0; }
 void pr_fsm_set_held(struct fsm *f, struct fsm_msg *m, bool held);
+void pr_fsm_set_held_recipients(struct fsm *f, struct fsm_msg *m, uint32_t n);
 /* Adds the message to the held ones or removes it; the caller changes the message itself. */
 void pr_held_count(struct fsm *f, const struct fsm_msg *m, bool held);
 void pr_held_encode(const struct pr_fsm_counters *c, struct pr_buf *out);
@@ -231,9 +235,9 @@ PR_MUST_USE int pr_fsm_apply_issue(struct fsm *f, const struct cmd_issue *i);
 PR_MUST_USE int pr_fsm_apply_release(struct fsm *f, const struct cmd_attempt_ref *r);
 PR_MUST_USE int pr_fsm_apply_result(struct fsm *f, const struct cmd_result *r);
 PR_MUST_USE int pr_fsm_apply_report(struct fsm *f, const struct cmd_report *r);
-PR_MUST_USE int pr_fsm_apply_hold(struct fsm *f, uint64_t msg_id);
+PR_MUST_USE int pr_fsm_apply_hold(struct fsm *f, const struct cmd_admin *a);
 PR_MUST_USE int pr_fsm_apply_unhold(struct fsm *f, const struct cmd_admin *a);
-PR_MUST_USE int pr_fsm_apply_delete(struct fsm *f, uint64_t msg_id);
+PR_MUST_USE int pr_fsm_apply_delete(struct fsm *f, const struct cmd_admin *a);
 PR_MUST_USE int pr_fsm_apply_retry(struct fsm *f, const struct cmd_admin *a);
 PR_MUST_USE int pr_fsm_apply_replace(struct fsm *f, const struct cmd_replace *r);
 PR_MUST_USE int pr_fsm_apply_gate(struct fsm *f, enum cmd_type type, const struct cmd_gate *g);

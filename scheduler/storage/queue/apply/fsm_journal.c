@@ -1,6 +1,7 @@
 #include "scheduler/storage/queue/apply/fsm_journal.h"
 
 #include "common/mail/suppression.h"
+#include "scheduler/storage/queue/apply/fsm_marks.h"
 #include "scheduler/storage/queue/apply/fsm_requests.h"
 #include "scheduler/storage/queue/erasure_rows.h"
 
@@ -180,6 +181,8 @@ static int finish(struct fsm *f, const struct cmd_journal *c)
     pr_fsm_event(f, &m, &g, &(struct fsm_event){.kind = (enum mail_event)c->event, .index = c->index});
     if (g.rec.n_pending == 1)
         pr_fsm_unschedule(f, &m, &g, leased ? &lease : NULL);
+    else if (!leased)
+        pr_fsm_reschedule(f, &m, &g);
     pr_fsm_store_group(f, &m, &g);
     pr_fsm_store_msg(f, &m);
     return 0;

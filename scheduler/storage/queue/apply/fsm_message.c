@@ -25,6 +25,15 @@ int pr_fsm_load_msg(struct fsm *f, uint64_t id, struct fsm_msg *ret)
     return err;
 }
 
+static uint16_t count_held(const struct rec_group *g)
+{
+    uint16_t n = 0;
+    for (uint32_t i = 0; g->rcpts != NULL && i < g->n_rcpts; i++)
+        if (g->rcpts[i].held)
+            n++;
+    return n;
+}
+
 int pr_fsm_load_group(struct fsm *f, uint64_t msg_id, uint16_t index, struct fsm_group *ret)
 {
     struct key k = pr_key_rcpt(msg_id, index);
@@ -35,6 +44,7 @@ int pr_fsm_load_group(struct fsm *f, uint64_t msg_id, uint16_t index, struct fsm
     ret->index = index;
     ret->had_pending = ret->rec.n_pending > 0;
     ret->stored_pending = ret->rec.n_pending;
+    ret->stored_held = count_held(&ret->rec);
     ret->had_unreported = ret->rec.n_unreported > 0;
     return 0;
 }
@@ -98,6 +108,14 @@ struct fsm_row pr_fsm_row_of(const struct fsm_msg *m, const struct fsm_group *g)
     };
 }
 
+void pr_fsm_refile(struct fsm *f, const struct fsm_msg *m, struct fsm_group *g, uint64_t due_ms)
+{
+    g->rec.seq++;
+    g->rec.due_ms = due_ms == 0 ? f->now.ms : due_ms;
+    pr_fsm_put_sched(f, m, g);
+    pr_fsm_emit(f, FSM_ROW_FILED, FSM_OK)->row = pr_fsm_row_of(m, g);
+}
+
 void pr_fsm_unschedule(struct fsm *f, const struct fsm_msg *m, const struct fsm_group *g, const struct rec_lease *lease)
 {
     if (g->had_pending && !g->rec.parked)
@@ -120,16 +138,23 @@ void pr_fsm_need_statuses(struct fsm *f, struct fsm_group *g)
 
 static void recount(struct rec_group *g)
 {
-    if (g->rcpts == NULL)
-        return;
-    g->n_pending = g->n_unreported = 0;
-    for (uint32_t i = 0; i < g->n_rcpts; i++) {
-        const struct qread_rcpt *r = &g->rcpts[i];
-        if (r->status == MAIL_RCPT_PENDING)
+    bool rests = false;
+    if (g->rcpts != NULL)
+        g->n_pending = g->n_unreported = 0;
+    for (uint32_t i = 0; g->rcpts != NULL && i < g->n_rcpts; i++) {
+        struct qread_rcpt *r = &g->rcpts[i];
+        if (r->status == MAIL_RCPT_PENDING) {
             g->n_pending++;
-        else if (r->status != MAIL_RCPT_DELIVERED && !r->reported)
+            r->resting = r->resting && !r->held;
+            rests = rests || r->resting;
+            continue;
+        }
+        r->held = r->resting = r->deleted = false;
+        if (r->status != MAIL_RCPT_DELIVERED && !r->reported)
             g->n_unreported++;
     }
+    if (!rests)
+        g->rest_due_ms = 0;
 }
 
 void pr_fsm_store_group(struct fsm *f, struct fsm_msg *m, struct fsm_group *g)
@@ -137,6 +162,9 @@ void pr_fsm_store_group(struct fsm *f, struct fsm_msg *m, struct fsm_group *g)
     recount(&g->rec);
     pr_fsm_count_waiting(f, m, g->rec.n_pending - g->stored_pending);
     g->stored_pending = g->rec.n_pending;
+    const uint16_t held = count_held(&g->rec);
+    pr_fsm_set_held_recipients(f, m, m->rec.n_held + held - g->stored_held);
+    g->stored_held = held;
     bool pending = g->rec.n_pending > 0, unreported = g->rec.n_unreported > 0;
     if (g->had_pending && !pending) {
         m->rec.groups_left--;
@@ -198,7 +226,7 @@ void pr_fsm_end_msg(struct fsm *f, const struct fsm_msg *m)
     f->counters.shown.messages--;
     pr_ages_remove(&f->ages, m->rec.received_ms);
     f->counters.shown.bytes -= m->rec.size_bytes;
-    if (m->rec.held)
+    if (fsm_has_hold(&m->rec))
         pr_held_count(f, m, false);
     if (m->rec.purges)
         pr_erasure_set_mark(f->stage, ERASURE_PURGE, f->index);

@@ -3,8 +3,8 @@
  * Two passes over the groups: 1. check that the message is as the leader saw it and that no attempt is running; 2. end
  * the pending recipients without a report, then add the new groups after the old ones. Group numbers are never reused,
  * because the keys of their rows may be written only once. Failures that still have to be reported stay as they are. */
-#include "scheduler/storage/queue/apply/fsm_internal.h"
 #include "scheduler/storage/queue/apply/fsm_journal.h"
+#include "scheduler/storage/queue/apply/fsm_marks.h"
 #include "scheduler/storage/queue/apply/fsm_tenants.h"
 
 static int check_groups(struct fsm *f, const struct cmd_replace *r, const struct fsm_msg *m, enum fsm_status *ret)
@@ -15,15 +15,16 @@ static int check_groups(struct fsm *f, const struct cmd_replace *r, const struct
         struct fsm_group g;
         struct rec_lease lease;
         int err = pr_fsm_load_group(f, m->id, (uint16_t)i, &g);
-        if (err == PR_ENOTFOUND)
-            continue; /* ended */
+        if (err == PR_ENOTFOUND || (err == 0 && !pr_rcpt_set_has_group(r->only, g.index)))
+            continue; /* ended, or not concerned */
         if (err == 0)
             err = pr_fsm_load_lease(f, m->id, (uint16_t)i, &lease);
         if (err == 0)
             *ret = FSM_LEASED;
         else if (err != PR_ENOTFOUND)
             return err;
-        pending += g.rec.n_pending;
+        for (uint32_t k = 0; k < g.rec.n_rcpts; k++)
+            pending += pr_fsm_is_meant(&g, r->only, k);
     }
     if (*ret == FSM_OK && (r->seen_groups != m->rec.n_groups || r->seen_pending != pending || pending == 0))
         *ret = FSM_CONFLICT;
@@ -50,37 +51,44 @@ static int check(struct fsm *f, const struct cmd_replace *r, struct fsm_msg *m, 
 }
 
 /* The group's record is removed with its last recipient, unless a report is owed. */
-static void end_pending(struct fsm *f, struct fsm_msg *m, struct fsm_group *g)
+static void end_pending(struct fsm *f, struct fsm_msg *m, struct fsm_group *g, struct pr_slice only)
 {
-    if (!g->rec.parked) {
+    const struct qread_rcpt said = {.diagnostic = PR_SLICE_LIT("redirected or requeued by an operator")};
+    uint32_t ended = 0;
+    pr_fsm_need_statuses(f, g);
+    if (g->index == m->rec.reader_group && pr_fsm_is_meant(g, only, 0))
+        m->rec.reader_group = m->rec.n_groups;
+    for (uint32_t i = 0; i < g->rec.n_rcpts; i++)
+        if (pr_fsm_is_meant(g, only, i)) {
+            pr_fsm_event(f, m, g, &(struct fsm_event){.kind = MAIL_EVENT_DELETED, .index = i, .said = &said});
+            g->rec.rcpts[i].status = MAIL_RCPT_FAILED;
+            g->rec.rcpts[i].reported = true;
+            ended++;
+        }
+    if (ended == g->rec.n_pending && !g->rec.parked) {
         pr_fsm_emit(f, FSM_ROW_GONE, FSM_OK)->row = pr_fsm_row_of(m, g);
         pr_fsm_drop_sched(f, g);
     }
-    pr_fsm_event_of_pending(f, m, g, MAIL_EVENT_DELETED, "redirected or requeued by an operator");
-    pr_fsm_need_statuses(f, g);
-    if (g->index == m->rec.reader_group && g->rec.rcpts[0].status == MAIL_RCPT_PENDING)
-        m->rec.reader_group = m->rec.n_groups;
-    for (uint32_t i = 0; i < g->rec.n_rcpts; i++)
-        if (g->rec.rcpts[i].status == MAIL_RCPT_PENDING) {
-            g->rec.rcpts[i].status = MAIL_RCPT_FAILED;
-            g->rec.rcpts[i].reported = true;
-        }
+    pr_fsm_reschedule(f, m, g);
     pr_fsm_store_group(f, m, g);
 }
 
-static int replace(struct fsm *f, const struct cmd_enqueue *by, struct fsm_msg *m)
+static int replace(struct fsm *f, const struct cmd_replace *r, struct fsm_msg *m)
 {
+    const struct cmd_enqueue *by = r->by;
+    if (r->only.len > 0)
+        PR_TRY(pr_fsm_spread_hold(f, m));
     for (uint32_t i = 0; i < m->rec.n_groups; i++) {
         struct fsm_group g;
         int err = pr_fsm_load_group(f, m->id, (uint16_t)i, &g);
-        if (err == 0 && g.had_pending)
-            end_pending(f, m, &g);
+        if (err == 0 && g.had_pending && pr_rcpt_set_has_group(r->only, g.index))
+            end_pending(f, m, &g, r->only);
         else if (err != 0 && err != PR_ENOTFOUND)
             return err;
     }
     pr_fsm_set_held(f, m, false);
     pr_fsm_tenant_remove(f, m);
-    m->rec.delay_warned = false;
+    m->rec.delay_warned = m->rec.delay_warned && r->only.len > 0;
     m->rec.class_ = by->class_;
     m->rec.tenant = by->tenant;
     m->rec.pool = by->pool;
@@ -102,7 +110,7 @@ int pr_fsm_apply_replace(struct fsm *f, const struct cmd_replace *r)
     int err = check(f, r, &m, &status);
     if (err == 0 && status == FSM_OK) {
         pr_fsm_journal_command(f, &(struct cmd){.type = CMD_REPLACE, .replace = *r}); /* before the records of its events */
-        err = replace(f, r->by, &m);
+        err = replace(f, r, &m);
     }
     if (err != 0)
         return err;
@@ -110,5 +118,6 @@ int pr_fsm_apply_replace(struct fsm *f, const struct cmd_replace *r)
     x->admin.type = CMD_REPLACE;
     x->admin.id = r->by->msg_id;
     x->admin.count = status == FSM_OK ? r->by->n_groups : 0;
+    x->admin.recipients = status == FSM_OK ? r->seen_pending : 0;
     return 0;
 }

@@ -2,6 +2,7 @@
  *
  * Two passes over the items, so that the command is done completely or not at all: 1. every item must be in the state
  * that its kind requires; 2. the DSN is queued, then the items are marked. Items of one group must be adjacent. */
+#include "scheduler/storage/queue/apply/fsm_marks.h"
 #include "scheduler/storage/queue/apply/fsm_requests.h"
 
 struct span {
@@ -104,11 +105,14 @@ static int apply_span(struct fsm *f, const struct cmd_report *r, struct span s, 
     struct fsm_group g;
     PR_TRY(pr_fsm_load_group(f, r->msg_id, s.items[0].group, &g));
     pr_fsm_need_statuses(f, &g);
-    *n_ended += mark(f, r, s, m, &g);
+    const uint32_t ended = mark(f, r, s, m, &g);
+    *n_ended += ended;
     if (g.had_pending && !any_pending(&g) && !g.rec.parked) {
         pr_fsm_emit(f, FSM_ROW_GONE, FSM_OK)->row = pr_fsm_row_of(m, &g);
         pr_fsm_drop_sched(f, &g);
     }
+    if (ended > 0)
+        pr_fsm_reschedule(f, m, &g);
     pr_fsm_store_group(f, m, &g);
     return 0;
 }

@@ -3,6 +3,7 @@
  * DELIVERED counts from any attempt, because the mail has arrived whichever attempt sent it. Every other outcome counts
  * only from the attempt that holds the lease: a newer attempt makes older outcomes obsolete. A recipient that failed
  * but was not reported yet can still become delivered; a reported one stays failed. Its final event has been written then, and stays the only one. */
+#include "scheduler/storage/queue/apply/fsm_marks.h"
 #include "scheduler/storage/queue/apply/fsm_requests.h"
 
 struct outcome {
@@ -176,9 +177,9 @@ static void file_again(struct fsm *f, struct outcome *o, const struct cmd_result
     if (r->signed_as.len > 0)
         g->rec.signed_as = r->signed_as;
     g->rec.seq++;
-    g->rec.due_ms = r->next_due_ms == 0 ? f->now.ms : r->next_due_ms;
-    g->rec.parked = o->m.rec.held;
-    *ret_held = o->m.rec.held;
+    g->rec.due_ms = pr_fsm_end_rest(g, r->next_due_ms == 0 ? f->now.ms : r->next_due_ms);
+    g->rec.parked = pr_fsm_group_is_held(&o->m, g);
+    *ret_held = g->rec.parked;
     if (g->rec.parked)
         return;
     if (r->pool.len + r->tenant.len > 0)
@@ -237,11 +238,15 @@ int pr_fsm_apply_result(struct fsm *f, const struct cmd_result *r)
     PR_TRY(take_bounce(f, &o, r, &dropped));
     f->counters.shown.delivered += o.n_delivered;
     f->counters.shown.failed += o.n_failed - o.n_dropped;
+    if (o.current)
+        pr_fsm_end_deleted(f, &o.m, &o.g, true);
     uint32_t n_pending = count_pending(&o.g);
     if (n_pending == 0)
         finish_group(f, &o);
     else if (o.current)
         file_again(f, &o, r, n_pending, &held);
+    else if (!o.leased)
+        pr_fsm_reschedule(f, &o.m, &o.g);
     x = answer_at(f, position);
     x->status = o.current ? FSM_OK : FSM_STALE;
     x->result.group_done = n_pending == 0;
