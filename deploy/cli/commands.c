@@ -6,17 +6,17 @@
 #include "deploy/cli/names.h"
 
 #define TAKES(...) ((const enum cli_option[]){__VA_ARGS__, CLI_OPTION_NR})
-#define FILTER CLI_STATE, CLI_DOMAIN, CLI_SENDER, CLI_RECIPIENT, CLI_OLDER_THAN, CLI_TENANT, CLI_CAMPAIGN
+#define FILTER CLI_STATE, CLI_DOMAIN, CLI_DESTINATION, CLI_SENDER, CLI_RECIPIENT, CLI_OLDER_THAN, CLI_TENANT, CLI_CAMPAIGN
 #define TABLE CLI_NO_HEADERS, CLI_WATCH
 #define SORTED TABLE, CLI_SORT_BY
 #define LISTING TABLE, CLI_LIMIT
-#define CHANGE FILTER, CLI_ALL, CLI_REASON, CLI_DRY_RUN, CLI_YES
+#define CHANGE FILTER, CLI_ALL, CLI_REASON, CLI_DRY_RUN, CLI_YES, CLI_SELECTION
 #define WISHES CLI_REASON, CLI_DRY_RUN
 #define SUSPEND WISHES, CLI_FOR
 #define SET_LIMITS SUSPEND, CLI_CONNECTIONS, CLI_RATE
 #define MEMBERS WISHES, CLI_NO_WAIT
 #define OF_ENTRY CLI_TENANT, CLI_LIST
-#define NEW_ENTRY SUSPEND, OF_ENTRY, CLI_CAUSE
+#define NEW_ENTRY SUSPEND, OF_ENTRY, CLI_CAUSE, CLI_NEW_NAME
 #define OF_STATS LISTING, CLI_TENANT, CLI_PROVIDER, CLI_CAMPAIGN, CLI_SOURCE, CLI_SINCE, CLI_UNTIL
 #define ANY_ARGS 100000
 
@@ -172,21 +172,24 @@ const struct cli_command cli_commands[] = {
      "ID is a queue id, a Message-ID, or the text after `id` in the Received field that Postrider added. To search by\n"
      "recipient or sender, use `msg find`.\n"},
     {"msg", "retry", "[ID...]", 0, ANY_ARGS, TAKES(CHANGE), CLI_QUEUE, cli_cmd_msg_retry, "retry messages now (postqueue -i)",
-     "Select messages by id, by any combination of --state, --domain, --sender, --recipient, --tenant, --campaign and\n"
-     "--older-than, or with --all. --dry-run changes nothing and prints the number of matches and some of their ids.\n"},
+     "Select messages by id, by any combination of --state, --domain, --destination, --sender, --recipient, --tenant,\n"
+     "--campaign and --older-than, or with --all. --recipient, --domain and --destination leave a message's other\n"
+     "recipients alone. A filter first shows how many messages and recipients it selects, and takes no others when you\n"
+     "confirm. --dry-run only shows that; --yes takes what matches when the command starts.\n"},
     {"msg", "hold", "[ID...]", 0, ANY_ARGS, TAKES(CHANGE), CLI_QUEUE, cli_cmd_msg_hold, "put messages on hold (postsuper -h)", RECALLS SELECTOR},
     {"msg", "release", "[ID...]", 0, ANY_ARGS, TAKES(CHANGE), CLI_QUEUE, cli_cmd_msg_release, "release messages from hold (postsuper -H)",
      SELECTOR},
     {"msg", "delete", "[ID...]", 0, ANY_ARGS, TAKES(CHANGE), CLI_QUEUE, cli_cmd_msg_delete,
-     "delete messages without notifying the sender (postsuper -d)", RECALLS SELECTOR},
+     "delete messages without notifying the sender (postsuper -d)",
+     RECALLS "One whose SMTP transaction has begun may still arrive, but is not tried again.\n" SELECTOR},
     {"msg", "bounce", "[ID...]", 0, ANY_ARGS, TAKES(CHANGE), CLI_QUEUE, cli_cmd_msg_bounce, "bounce messages now",
      "The bounce contains the text of --reason. No bounce is sent to the null sender or if the sender asked for none\n"
      "(NOTIFY=NEVER). Messages in delivery are skipped: try again when the attempt has finished.\n"
      "\n" SELECTOR},
     {"msg", "redirect", "[ID...]", 0, ANY_ARGS, TAKES(CHANGE, CLI_TO), CLI_QUEUE, cli_cmd_msg_redirect,
      "replace the recipients of messages (--to)",
-     "The comma-separated addresses in --to replace all pending recipients, even if the filter matches only some of them, so\n"
-     "try --dry-run first. Ids and content are kept. The lifetime and attempt count are reset, and any hold is released.\n"
+     "The comma-separated addresses in --to replace the selected recipients; a message's other recipients keep their mail.\n"
+     "Ids and content are kept. The message's lifetime begins again, and the new recipients are not on hold.\n"
      "Messages in delivery are skipped: hold them first.\n"
      "\n" SELECTOR},
     {"msg", "requeue", "[ID...]", 0, ANY_ARGS, TAKES(CHANGE), CLI_QUEUE, cli_cmd_msg_requeue,
@@ -220,14 +223,14 @@ const struct cli_command cli_commands[] = {
      "The limits apply to each of the provider's domains separately, not to their total. Limits from `dest set` take\n"
      "precedence. Otherwise works like `dest set`.\n"},
     {"provider", "unset", "PROVIDER", 1, 1, TAKES(WISHES), CLI_SHAPING, cli_cmd_unset_limits, "restore a provider's configured limits", NULL},
-    {"tenant", "suspend", "TENANT", 1, 1, TAKES(SUSPEND), CLI_SHAPING, cli_cmd_suspend, "pause delivery of a tenant's mail",
+    {"tenant", "suspend", "TENANT", 1, 1, TAKES(SUSPEND, CLI_NEW_NAME), CLI_SHAPING, cli_cmd_suspend, "pause delivery of a tenant's mail",
      "Other tenants' mail to the same destinations is still sent, and new mail from this tenant is still accepted. Otherwise\n"
      "works like `dest suspend`.\n"},
     {"tenant", "resume", "TENANT", 1, 1, TAKES(WISHES, CLI_ORIGIN), CLI_SHAPING, cli_cmd_resume, "resume delivery of a tenant's mail",
      "Without --origin it ends the operator's suspension or, if there is none, the reputation guard's.\n"},
     {"campaign", "send", "CAMPAIGN READERS LETTER", 3, 3,
      TAKES(CLI_FROM, CLI_SUBJECT, CLI_REPLY_TO, CLI_TEXT_FILE, CLI_TEST, CLI_SEND_AT, CLI_DRY_RUN, CLI_YES, CLI_LIMIT,
-           CLI_TENANT, CLI_LIST, CLI_CLASS, CLI_INJECT_URL),
+           CLI_TENANT, CLI_NEW_NAME, CLI_LIST, CLI_CLASS, CLI_INJECT_URL),
      CLI_SHAPING, cli_cmd_campaign_send, "send a letter to each reader in a list, once",
      "  postrider campaign send spring readers.csv letter.html --from news@example.com --subject 'Our sale'\n\n"
      "READERS is a CSV file, a list of addresses or JSON. LETTER is an HTML or text file, or template:LABEL for a stored\n"
@@ -240,12 +243,12 @@ const struct cli_command cli_commands[] = {
      "list campaigns with their state and progress",
      "A campaign is scheduled, sending, suspended, cancelled or done. The numbers are recipients. One that `campaign send`\n"
      "did not submit is done when its queue is empty and it has had no new mail for five minutes.\n"},
-    {"campaign", "cancel", "CAMPAIGN", 1, 1, TAKES(WISHES, CLI_TENANT, CLI_YES), CLI_SHAPING, cli_cmd_campaign_cancel,
+    {"campaign", "cancel", "CAMPAIGN", 1, 1, TAKES(WISHES, CLI_TENANT, CLI_YES, CLI_NEW_NAME), CLI_SHAPING, cli_cmd_campaign_cancel,
      "delete a campaign's mail, and refuse more of it",
      "Without --yes, it shows how many messages and recipients are queued, and asks. Nobody gets a bounce. A message whose\n"
      "delivery has begun may still arrive, but is not tried again. New mail is refused until `campaign resume`.\n"
      "--tenant is needed if several tenants have a campaign of that name. Exit code 7: a shard has not confirmed it.\n"},
-    {"campaign", "suspend", "CAMPAIGN", 1, 1, TAKES(SUSPEND, CLI_TENANT), CLI_SHAPING, cli_cmd_suspend, "pause delivery of a campaign",
+    {"campaign", "suspend", "CAMPAIGN", 1, 1, TAKES(SUSPEND, CLI_TENANT, CLI_NEW_NAME), CLI_SHAPING, cli_cmd_suspend, "pause delivery of a campaign",
      "CAMPAIGN is the name that its messages were submitted with. With --tenant, only that tenant's campaign is paused;\n"
      "without it, campaigns of that name are paused for all tenants. Otherwise works like `dest suspend`.\n"},
     {"campaign", "resume", "CAMPAIGN", 1, 1, TAKES(WISHES, CLI_TENANT, CLI_ORIGIN), CLI_SHAPING, cli_cmd_campaign_resume,
@@ -295,10 +298,11 @@ const struct cli_command cli_commands[] = {
      "add addresses to the suppression list",
      "Without --tenant the entry applies to all tenants, and without --list to all their mail. Queued mail is dropped when\n"
      "it becomes due. The default cause is manual, which blocks all classes of mail, permanently unless you give --for.\n"},
-    {"suppress", "rm", "ADDRESS...", 1, ANY_ARGS, TAKES(WISHES, OF_ENTRY, CLI_CAUSE), CLI_SUPPRESSION,
+    {"suppress", "rm", "ADDRESS...", 1, ANY_ARGS, TAKES(WISHES, OF_ENTRY, CLI_CAUSE, CLI_EXACT), CLI_SUPPRESSION,
      cli_cmd_suppress_rm,
      "remove addresses from the suppression list",
-     "Removes all entries for the address, or only those that match --cause, --tenant and --list.\n"
+     "Removes the address's bounces and manual entries, or only those that match --cause, --tenant and --list. An\n"
+     "unsubscribe or complaint goes only if you name its --cause, and its --tenant if several have one.\n"
      "Exit code 3: there was no such entry.\n"},
     {"suppress", "import", "FILE", 1, 1, TAKES(NEW_ENTRY, CLI_REPLACE), CLI_SUPPRESSION, cli_cmd_suppress_import,
      "import addresses from a file into the suppression list",
@@ -307,7 +311,7 @@ const struct cli_command cli_commands[] = {
      "in `suppress add`. Exports of Mailchimp, Mailgun, SendGrid, Postmark and Amazon SES give their own causes;\n"
      "soft bounces and blocks are left out. --cause overrides both. Prints the number of entries for each cause.\n"
      "Exit code 7: invalid or ambiguous lines were reported and skipped.\n"},
-    {"erase", NULL, "ADDRESS", 1, 1, TAKES(WISHES, CLI_TENANT, CLI_YES, CLI_NO_WAIT), CLI_SUPPRESSION, cli_cmd_erase,
+    {"erase", NULL, "ADDRESS", 1, 1, TAKES(WISHES, CLI_TENANT, CLI_NEW_NAME, CLI_YES, CLI_NO_WAIT), CLI_SUPPRESSION, cli_cmd_erase,
      "erase a person from waiting mail, events and history",
      "Without --tenant it applies to all tenants. Deletes waiting mail to and from the address, and masks it elsewhere. A\n"
      "suppression stays in force as a keyed hash. Waits until the address has left all records; the disks follow.\n"},
@@ -317,11 +321,13 @@ const struct cli_command cli_commands[] = {
     {"events", "list", "", 0, 0, TAKES(CLI_LIMIT, CLI_EVENT, CLI_TENANT, CLI_CAMPAIGN,
      CLI_RECIPIENT, CLI_DOMAIN, CLI_SENDER, CLI_MESSAGE_ID, CLI_PROVIDER, CLI_SOURCE,
      CLI_SENDING_DOMAIN, CLI_CLASS, CLI_FAILURE, CLI_PATTERN, CLI_UNTIL, CLI_NEWEST_FIRST,
-     CLI_POSITION, CLI_SINCE, CLI_FOLLOW), CLI_EVENTS, cli_cmd_events_list,
+     CLI_POSITION, CLI_SINCE, CLI_FOLLOW, CLI_COUNTED), CLI_EVENTS, cli_cmd_events_list,
      "print the event log, oldest first",
      "Needs events.enabled. Starts with the oldest retained event, or with --follow from now. Times are UTC. -o jsonl prints\n"
      "events as consumers receive them; -o json adds the position to resume from.\n"
-     "--domain is the recipient's domain. --newest-first leaves out events that belong to no message.\n"},
+     "--domain is the recipient's domain. --newest-first leaves out events that belong to no message.\n"
+     "Exits with 7 if the list may not be whole: a shard does not answer, or the log has dropped a part of the period or\n"
+     "campaign that you name. So does an empty list from a log that has dropped events.\n"},
     {"events", "tail", "", 0, 0, TAKES(CLI_LIMIT), CLI_EVENTS, cli_cmd_events_tail, "show live events of all messages",
      "Use -o jsonl for programs. Stops after --limit events, after --timeout, or on Ctrl-C.\n"},
     {"stats", NULL, "", 0, 0, TAKES(OF_STATS, CLI_DOMAIN, CLI_CLASS, CLI_BY, CLI_STEP, CLI_SORT_BY),
@@ -340,8 +346,8 @@ const struct cli_command cli_commands[] = {
      "PLACE is oldest, now, an age such as 2h, or a position as shown by `postrider consumers`. The old position is printed\n"
      "so that you can return to it.\n"},
     {"audit", NULL, "", 0, 0, TAKES(LISTING), CLI_EVENTS, cli_cmd_audit, "show the recipient balance and recent changes by operators",
-     "Shows `audit balance` if the event log is enabled, then the latest changes since the schedulers started, with who made\n"
-     "them and why. The schedulers' logs have all changes (event `audit`).\n"},
+     "Shows `audit balance` if the event log is enabled, then the cluster's audit log: one line for each action, with who took\n"
+     "it and why, newest first. Exits with 7 if lines may be missing, as while most schedulers are down.\n"},
     {"audit", "balance", "", 0, 0, TAKES(TABLE, CLI_TENANT), CLI_EVENTS, cli_cmd_audit_balance,
      "account for every accepted recipient, per tenant",
      "At any moment, accepted = delivered + bounced + expired + deleted + waiting. Needs the event log (events.enabled) and\n"

@@ -7,6 +7,7 @@
 #include "common/sys/rights.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/screen.h"
+#include "deploy/cli/client/known_names.h"
 #include "deploy/cli/names.h"
 #include "deploy/cli/sendmail/sendmail.h"
 
@@ -69,5 +70,5 @@ int main(int argc, char **argv)
     /* The services give their rights to `config check` too. */
     if (c.command->run != cli_cmd_run && !pr_rights_end_supervising())
         return CLI_FAILED;
-    return cli_has(&c, CLI_WATCH) ? cli_watch(&c) : cli_run(&c);
+    return cli_has(&c, CLI_WATCH) ? cli_watch(&c) : cli_check_searched_names(&c, cli_run(&c));
 }

@@ -17,10 +17,13 @@
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/storage/queue/suppress_index.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/audit/request.h"
 #include "scheduler/api/gather.h"
+#include "scheduler/api/names/terms.h"
 #include "scheduler/api/shares.h"
 #include "scheduler/api/tenant_access.h"
 #include "scheduler/events/position.h"
+#include "scheduler/shard/customers.h"
 #include "scheduler/shard/reports/shard_list.h"
 
 enum {
@@ -28,6 +31,7 @@ enum {
     LIMIT_MAX = 10000,
     SCAN_ROWS = 100000, /* for one answer */
     ADDRESSES_MAX = 10000,
+    LIFTED_SHOWN = 100,
     SAY_BYTES = 128 * 1024,
     TENANT_SAY_BYTES = 8 * 1024, /* many tenants may commit at once, and mail and operators wait behind them */
     APPLIED_MS = 5000,
@@ -191,7 +195,8 @@ static int write_list(struct node *n, struct pr_slice address, struct listing *l
     struct pr_config *c = sched_node_config(n);
     struct pr_buf next = {0};
     pr_hex_encode(pr_buf_slice(cursor), &next);
-    pr_json(l->out, J_CLOSE_ARRAY, J_BOOL("enabled", pr_conf_suppression_on(c)), J_IF(l->caller.len == 0, J_UINT("total", total)),
+    pr_json(l->out, J_CLOSE_ARRAY, J_BOOL("enabled", pr_conf_suppression_on(c)),
+            J_BOOL("behind", !sched_customers_are_fresh(n->customers)), J_IF(l->caller.len == 0, J_UINT("total", total)),
             J_OR_NULL(next.len > 0, J_SLICE("next", pr_buf_slice(&next))), J_CLOSE_OBJECT, J_END_LINE);
     pr_config_unref(c);
     pr_buf_fini(&next);
@@ -200,9 +205,11 @@ static int write_list(struct node *n, struct pr_slice address, struct listing *l
 
 void sched_api_suppressions(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
-    const char *cause = pr_http_query(req, "cause"), *address = pr_http_query(req, "address");
+    const char *cause = pr_http_query(req, "cause"), *asked = pr_http_query(req, "address");
+    struct pr_slice address = sched_term_address(pr_slice_str(asked));
+    struct pr_slice part = sched_term_address(pr_slice_str(pr_http_query(req, "contains")));
     struct pr_buf cursor = {0}, contains = {0};
-    plain_text(pr_slice_str(pr_http_query(req, "contains")), &contains);
+    plain_text(part, &contains);
     struct pr_config *config = sched_node_config(data);
     struct listing l = listing_for(data, config, req, &out->body);
     l.contains = pr_buf_slice(&contains);
@@ -211,12 +218,12 @@ void sched_api_suppressions(void *data, const struct pr_http_request *req, struc
     l.limit = sched_api_number(req, "limit", LIMIT);
     const struct list_facts facts = await_list(data);
     int rc = 0;
-    if (address != NULL && !pr_mail_suppression_address_valid(pr_slice_str(address)))
+    if (asked != NULL && !pr_mail_suppression_address_valid(address))
         pr_http_error(out, 400, "bad_address", "that is not an address like ann@example.com");
     else if (!read_cursor(data, req, &cursor))
         pr_http_error(out, 400, "bad_cursor", "cursor is the \"next\" of an earlier answer");
     else if (!ask_leader_instead(data, &facts, req, out))
-        rc = write_list(data, pr_slice_str(address), &l, &cursor);
+        rc = write_list(data, address, &l, &cursor);
     if (facts.state == FRESHNESS_UNLED)
         sched_api_name_unconfirmed(req, 0);
     if (rc != 0) {
@@ -261,12 +268,13 @@ struct change {
     struct tenure_cache tenures;
     json_t *body, *seen;
     bool removes, dry_run;
-    bool has_cause, by_operator; /* they limit a removal */
+    bool has_cause, by_operator, exact; /* they limit a removal */
+    bool several_tenants;        /* have an opt-out of the present address and cause, and none of them is named */
     bool lifts_bounce;           /* of the present address, with more than its own authority */
     json_t *marks;               /* the time of each removal of the present address, by tenant and list */
     struct mail_suppression wish; /* of the present address; until_ms is the time that it lasts */
-    struct pr_buf items, refused;
-    size_t n_changed, n_left, n_refused;
+    struct pr_buf items, refused, lifted;
+    size_t n_changed, n_left, n_opt_outs, n_refused;
     const char *fault; /* the first */
 };
 
@@ -313,6 +321,8 @@ static const char *read_wish(struct change *c, const json_t *one)
     e->list = list_name(e->list);
     if (e->cause == MAIL_CAUSE_NR)
         return "cause must be bounce, complaint, unsubscribe or manual";
+    if (c->exact && !c->has_cause)
+        return "an exact removal needs the entry's cause";
     if (seconds != NULL && (!json_is_integer(seconds) || json_integer_value(seconds) < 0 || json_integer_value(seconds) > FOR_MAX_S))
         return "for_s must be a number of seconds up to ten years, or 0 for ever";
     e->until_ms = seconds == NULL ? pr_conf_suppression_of(c->config, e->cause).keep_ms
@@ -386,11 +396,19 @@ static json_t *mark_of(struct change *c, const struct mail_suppression *e, bool 
     return mark;
 }
 
+static bool is_opt_out(enum mail_cause cause) { return cause == MAIL_CAUSE_UNSUBSCRIBE || cause == MAIL_CAUSE_COMPLAINT; }
+
+/* What a recipient has asked for is not lifted along with something else. */
+static bool is_unnamed_opt_out(const struct change *c, const struct mail_suppression *e)
+{
+    return is_opt_out(e->cause) && (!c->has_cause || (c->several_tenants && e->cause == c->wish.cause));
+}
+
 /* Only operators add entries for all tenants, even those from before authors were stored. */
 static bool is_spared(const struct change *c, const struct mail_suppression *e)
 {
     bool operators = e->tenant.len == 0 || e->authority == MAIL_AUTHORITY_OPERATOR;
-    return (c->has_cause && e->cause != c->wish.cause) || (c->by_operator && !operators);
+    return (c->has_cause && e->cause != c->wish.cause) || (c->by_operator && !operators) || is_unnamed_opt_out(c, e);
 }
 
 static bool covers(const struct change *c, const struct mail_suppression *wide, const struct mail_suppression *e)
@@ -422,10 +440,15 @@ static bool on_removable(void *data, const struct mail_suppression *found)
     struct change *c = data;
     struct mail_suppression e = *found;
     bool inherited = is_of_earlier_holder(c, &e);
-    if (is_spared(c, &e) || (inherited && c->caller.len > 0))
+    if (inherited && c->caller.len > 0)
+        return true;
+    c->n_opt_outs += is_unnamed_opt_out(c, &e) && covers(c, &c->wish, &e);
+    if (is_spared(c, &e))
         return true;
     bool of_tenant = c->wish.tenant.len == 0 || have_one_list(c, e.tenant, c->wish.tenant);
     bool meant = c->by_operator ? covers(c, &e, &c->wish) : covers(c, &c->wish, &e);
+    if (c->exact)
+        meant = pr_slice_eq(e.tenant, c->wish.tenant) && pr_slice_ieq(e.list, c->wish.list);
     enum mail_authority over = authority_over(&e, c->authority, c->config->customers.self_service);
     if (!meant || !pr_mail_suppression_yields(&e, over)) {
         c->n_left += (of_tenant || e.tenant.len == 0) && (c->wish.list.len == 0 || e.list.len == 0 || pr_slice_ieq(e.list, c->wish.list));
@@ -440,14 +463,49 @@ static bool on_removable(void *data, const struct mail_suppression *found)
     e.until_ms = 0;
     pr_mail_suppression_encode(&e, &c->items);
     (void)mark_of(c, &e, true);
-    c->n_changed++;
+    if (c->n_changed++ < LIFTED_SHOWN)
+        pr_json(&c->lifted, J_OBJECT(NULL, J_SLICE("address", e.address), J_OR_NULL(e.tenant.len > 0, J_SLICE("tenant", e.tenant)),
+                                     J_OR_NULL(e.list.len > 0, J_SLICE("list", e.list)), J_STR("cause", pr_mail_cause_names[e.cause])));
     return true;
+}
+
+struct holders {
+    struct change *change;
+    struct pr_buf first;
+    bool any;
+};
+
+static bool on_holder(void *data, const struct mail_suppression *e)
+{
+    struct holders *h = data;
+    struct change *c = h->change;
+    if (e->cause != c->wish.cause || !covers(c, &c->wish, e))
+        return true;
+    if (!h->any)
+        pr_buf_add(&h->first, e->tenant);
+    h->any = true;
+    c->several_tenants = c->several_tenants || !have_one_list(c, pr_buf_slice(&h->first), e->tenant);
+    return true;
+}
+
+static int count_holders(struct change *c, uint64_t now_ms)
+{
+    struct holders h = {.change = c};
+    struct pr_buf cursor = {0};
+    c->several_tenants = false;
+    if (!c->has_cause || !is_opt_out(c->wish.cause) || c->wish.tenant.len > 0 || c->exact || c->by_operator)
+        return 0;
+    int rc = pr_suppress_scan(sched_shard_stage(c->shard), c->wish.address, &cursor, SIZE_MAX, now_ms, on_holder, &h);
+    pr_buf_fini(&cursor);
+    pr_buf_fini(&h.first);
+    return rc;
 }
 
 static int remove_all(struct change *c)
 {
     struct pr_buf cursor = {0};
     uint64_t now_ms = sched_shard_stored_now_ms(c->shard);
+    PR_TRY(count_holders(c, now_ms));
     c->marks = json_object();
     c->lifts_bounce = false;
     int rc = pr_suppress_scan(sched_shard_stage(c->shard), c->wish.address, &cursor, SIZE_MAX, now_ms, on_removable, c);
@@ -521,15 +579,19 @@ static void audit(struct node *n, const struct pr_http_request *req, const struc
 {
     const json_t *first = json_array_get(addresses, 0);
     struct pr_buf target = {0};
-    pr_buf_str(&target, json_is_string(first) ? json_string_value(first) : pr_tree_text(first, "address"));
-    if (json_array_size(addresses) > 1)
-        pr_buf_printf(&target, " and %zu more", json_array_size(addresses) - 1);
-    if (pr_tree_text(c->body, "tenant")[0] != '\0')
-        pr_buf_printf(&target, " of tenant %s", pr_tree_text(c->body, "tenant"));
-    if (pr_tree_text(c->body, "list")[0] != '\0')
-        pr_buf_printf(&target, " on list %s", pr_tree_text(c->body, "list"));
-    sched_api_audit(n, req, c->removes ? "unsuppress" : "suppress", pr_buf_slice(&target), pr_slice_str(pr_tree_text(c->body, "reason")),
-                    status);
+    const char *address = json_is_string(first) ? json_string_value(first) : pr_tree_text(first, "address");
+    const json_t *one = json_array_size(addresses) == 1 ? first : NULL;
+    const struct pr_slice tenant = pr_slice_str(json_string_value(member(c, one, "tenant")));
+    const struct pr_slice list = pr_slice_str(json_string_value(member(c, one, "list")));
+    uint64_t count = json_array_size(addresses);
+    if (tenant.len > 0)
+        pr_buf_printf(&target, " of tenant %.*s", PR_SLICE_ARG(tenant));
+    if (list.len > 0)
+        pr_buf_printf(&target, " on list %.*s", PR_SLICE_ARG(list));
+    const struct wire_audit part = {.act = pr_slice_str(c->removes ? "unsuppress" : "suppress"), .target = pr_buf_slice(&target),
+                                    .reason = pr_slice_str(pr_tree_text(c->body, "reason")), .status = status, .form = AUDIT_LIST,
+                                    .counts = {1, &count}, .sample = pr_slice_str(address), .about = tenant};
+    sched_api_audit_counted(n, req, part, PR_SLICE_LIT(""));
     pr_buf_fini(&target);
 }
 
@@ -558,6 +620,8 @@ static void change_list(struct node *n, uint32_t shard, const struct pr_http_req
     else
         pr_json(&out->body,
                 J_OBJECT(NULL, J_UINT("changed", c->n_changed), J_UINT("left", c->n_left),
+                         J_IF(c->n_opt_outs > 0, J_UINT("opt_outs", c->n_opt_outs)),
+                         J_IF(c->removes, J_ARRAY("entries", J_RAW(NULL, pr_buf_slice(&c->lifted)))),
                          J_BOOL("everywhere", is_everywhere(n, req, shard, c)),
                          J_ARRAY("refused", J_RAW(NULL, pr_buf_slice(&c->refused)))),
                 J_END_LINE);
@@ -585,7 +649,7 @@ static void pass_on(struct node *n, const struct pr_http_request *req, struct pr
 void sched_api_suppress(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct node *n = data;
-    json_t *body = sched_api_read_json(req, "action addresses tenant list cause for_s dry_run reason by_operator", out);
+    json_t *body = sched_api_read_json(req, "action addresses tenant list cause for_s dry_run reason by_operator exact new_name", out);
     if (body == NULL)
         return;
     struct pr_config *config = sched_node_config(n);
@@ -598,6 +662,7 @@ void sched_api_suppress(void *data, const struct pr_http_request *req, struct pr
                        .seen = json_object(),
                        .removes = strcmp(pr_tree_text(body, "action"), "remove") == 0,
                        .by_operator = json_is_true(json_object_get(body, "by_operator")),
+                       .exact = json_is_true(json_object_get(body, "exact")),
                        .dry_run = json_is_true(json_object_get(body, "dry_run"))};
     size_t count = json_array_size(json_object_get(body, "addresses"));
     uint32_t shard = c.facts.state != FRESHNESS_UNLED ? 0 : led_shard(n);
@@ -609,6 +674,8 @@ void sched_api_suppress(void *data, const struct pr_http_request *req, struct pr
         pr_http_error(out, 400, "invalid", "for_s is for add only");
     else if (c.by_operator && (!c.removes || c.caller.len > 0))
         pr_http_error(out, 400, "invalid", "by_operator is for an operator's removals only");
+    else if (json_object_get(body, "exact") != NULL && (!c.removes || !json_is_boolean(json_object_get(body, "exact"))))
+        pr_http_error(out, 400, "invalid", "exact is true or false, and for remove only");
     else if (!pr_conf_suppression_on(config))
         pr_http_error(out, 409, "not_enabled", "there is no suppression list: set suppression.enabled to true and reload");
     else if (shard == UINT32_MAX)
@@ -617,6 +684,7 @@ void sched_api_suppress(void *data, const struct pr_http_request *req, struct pr
         change_list(n, shard, req, &c, out);
     pr_buf_fini(&c.items);
     pr_buf_fini(&c.refused);
+    pr_buf_fini(&c.lifted);
     pr_config_unref(config);
     json_decref(c.seen);
     json_decref(body);

@@ -12,7 +12,7 @@ int cli_select_filter(const struct cli *c, json_t **ret)
         enum cli_option option;
         const char *key;
     } texts[] = {{CLI_STATE, "state"}, {CLI_DOMAIN, "domain"}, {CLI_SENDER, "sender"}, {CLI_RECIPIENT, "recipient"},
-                 {CLI_TENANT, "tenant"}, {CLI_CAMPAIGN, "campaign"}};
+                 {CLI_TENANT, "tenant"}, {CLI_CAMPAIGN, "campaign"}, {CLI_DESTINATION, "destination"}};
     static const char *const states[] = {"ready", "scheduled", "inflight", "held"};
     json_t *o = json_object();
     int code = CLI_OK;

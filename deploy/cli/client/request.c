@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "deploy/cli/client/known_names.h"
 
 enum { LEADER_PAUSE_MS = 500, SHARD_LINES = 6 };
 
@@ -157,6 +158,11 @@ void cli_api_confirm(struct api *a, const struct cli_node *node)
     pr_buf_fini(&r.body);
 }
 
+static bool is_unknown_name(const struct outcome *o)
+{
+    return strcmp(cli_api_str(json_object_get(o->json, "error"), "code"), "unknown_name") == 0;
+}
+
 static int send_request(struct api *a, const struct request *r, struct outcome *o)
 {
     const struct http_answer *answer = &o->q.pending.answer;
@@ -178,20 +184,32 @@ static int send_request(struct api *a, const struct request *r, struct outcome *
                         : cli_fail(CLI_UNAVAILABLE, "no node that answers is in charge of this at present: try again");
     if (answer->status / 100 == 2)
         return CLI_OK;
-    return a->quiet || (a->may_lack && answer->status == 404) ? cli_api_exit_code(answer->status)
-                                                              : cli_api_report_error(answer);
+    bool silent = a->quiet || (a->may_lack && answer->status == 404) || is_unknown_name(o);
+    return silent ? cli_api_exit_code(answer->status) : cli_api_report_error(answer);
+}
+
+static int send_json(struct api *a, const char *method, const char *path, const json_t *body, struct outcome *o)
+{
+    char *text = body == NULL ? NULL : json_dumps(body, JSON_COMPACT);
+    int code = send_request(a, &(struct request){method, path, text}, o);
+    pr_free(text);
+    return code;
 }
 
 int cli_api_one(struct api *a, const char *method, const char *path, json_t *body, json_t **ret)
 {
-    char *text = body == NULL ? NULL : json_dumps(body, JSON_COMPACT);
     struct outcome o;
-    int code = send_request(a, &(struct request){method, path, text}, &o);
+    int code = send_json(a, method, path, body, &o);
+    if (!a->quiet && is_unknown_name(&o) &&
+        (code = cli_confirm_new_name(cli_api_str(json_object_get(o.json, "error"), "message"))) == CLI_OK) {
+        pr_tree_put(body, "new_name", json_true());
+        outcome_fini(&o);
+        code = send_json(a, method, path, body, &o);
+    }
     *ret = code == CLI_OK ? json_incref(o.json) : NULL;
     if (code == CLI_OK && *ret == NULL)
         code = cli_api_parse(&o.q.pending.answer, ret);
     outcome_fini(&o);
-    pr_free(text);
     return code;
 }
 

@@ -10,6 +10,7 @@
 #include "deploy/cli/client/request.h"
 #include "deploy/cli/client/message_filter.h"
 #include "deploy/cli/client/output.h"
+#include "deploy/cli/client/unknown.h"
 #include "deploy/cli/client/wait.h"
 
 /* Opens the API too. */
@@ -117,7 +118,14 @@ static void print_message(const struct cli *c, const json_t *m, struct pr_buf *o
     pr_buf_printf(out, "%-12s%llu\n", "attempts", (unsigned long long)cli_api_num(m, "attempts"));
     refusal_lines(m, out);
     pr_buf_char(out, '\n');
-    cli_columns_print(c, columns, json_object_get(m, "recipients"), out);
+    json_t *rows = json_deep_copy(json_object_get(m, "recipients"));
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        json_t *r = json_array_get(rows, i);
+        if (cli_api_bool(r, "ending") || cli_api_bool(r, "held"))
+            pr_tree_put(r, "status", json_string(cli_api_bool(r, "ending") ? "last attempt" : "held"));
+    }
+    cli_columns_print(c, columns, rows, out);
+    json_decref(rows);
     pr_buf_fini(&sender);
 }
 
@@ -202,33 +210,63 @@ static int selector(const struct cli *c, json_t *body)
 static int cmd_msg_act(struct api *a, json_t *body, bool dry_run, json_t **ret)
 {
     (void)json_object_set_new(body, "dry_run", json_boolean(dry_run));
-    a->missing = 0;
     return cli_act(a, body, ret);
 }
 
-/* An action concerns whole messages, even if the filter matches only one of their recipients. */
+static const char *plural(uint64_t n) { return n == 1 ? "" : "s"; }
+
 static void say_others(const json_t *o)
 {
     uint64_t n = cli_api_num(o, "others");
     if (n > 0)
-        cli_note("%llu other recipient%s of these messages still wait%s, and %s affected as well", (unsigned long long)n,
-                 n == 1 ? "" : "s", n == 1 ? "s" : "", n == 1 ? "is" : "are");
+        cli_note("%llu other recipient%s of these messages %s left alone", (unsigned long long)n, plural(n), n == 1 ? "is" : "are");
 }
 
-/* Asks for confirmation unless single messages were named. */
+/* On the command line a selection is "SHARD:TEXT,SHARD:TEXT". */
+static void say_selection(const json_t *o)
+{
+    struct pr_buf text = {0};
+    const char *shard;
+    json_t *part;
+    json_object_foreach(json_object_get(o, "selection"), shard, part)
+        pr_buf_printf(&text, "%s%s:%s", text.len == 0 ? "" : ",", shard, json_string_value(part));
+    if (text.len > 0)
+        cli_note("to act on these and no others, replace --dry-run by --selection %s", pr_buf_cstr(&text));
+    pr_buf_fini(&text);
+}
+
+static int add_selection(const struct cli *c, json_t *body)
+{
+    json_t *selection = json_object();
+    struct pr_slice rest = pr_slice_str(c->values[CLI_SELECTION]), text;
+    bool good = rest.len > 0 && c->n_args == 0;
+    while (good && rest.len > 0) {
+        struct pr_slice shard = pr_slice_cut(pr_slice_cut(rest, ',', &rest), ':', &text);
+        good = text.len > 0 && json_object_setn_new(selection, shard.ptr, shard.len, json_stringn(text.ptr, text.len)) == 0;
+    }
+    pr_tree_put(body, "selection", selection);
+    return good ? CLI_OK : cli_fail(CLI_USAGE, "--selection takes the text that --dry-run prints for the same filter");
+}
+
+/* Asks for confirmation unless single messages were named, and confines the action to what was shown. */
 static int confirm(const struct cli *c, struct api *a, json_t *body, const char *verb)
 {
+    if (cli_has(c, CLI_SELECTION))
+        return add_selection(c, body);
     if (c->n_args > 0 || cli_has(c, CLI_YES) || cli_has(c, CLI_DRY_RUN))
         return CLI_OK;
     if (!cli_interactive())
         return cli_fail(CLI_USAGE, "add --yes to %s many messages at once (or --dry-run to see how many)", verb);
     json_t *o = NULL;
     int code = cmd_msg_act(a, body, true, &o);
+    const uint64_t messages = cli_api_num(o, "matched"), recipients = cli_api_num(o, "recipients");
     struct pr_buf question = {0};
     say_others(o);
-    pr_buf_printf(&question, "%s %llu messages?", verb, (unsigned long long)cli_api_num(o, "matched"));
-    if (code == CLI_OK && cli_api_num(o, "matched") > 0 && !cli_confirm(pr_buf_cstr(&question)))
+    pr_buf_printf(&question, "%s %llu message%s for %llu recipient%s?", verb, (unsigned long long)messages, plural(messages),
+                  (unsigned long long)recipients, plural(recipients));
+    if (code == CLI_OK && messages > 0 && !cli_confirm(pr_buf_cstr(&question)))
         code = cli_fail(CLI_REFUSED, "nothing was changed");
+    (void)json_object_set(body, "selection", json_object_get(o, "selection"));
     json_decref(o);
     pr_buf_fini(&question);
     return code;
@@ -254,15 +292,18 @@ static int report(const struct cli *c, const json_t *o, size_t asked, const char
 {
     struct pr_buf out = {0};
     uint64_t matched = cli_api_num(o, "matched"), changed = cli_api_num(o, "changed"), busy = cli_api_num(o, "busy");
+    const uint64_t ending = cli_api_num(o, "ending");
+    const uint64_t recipients = cli_api_num(o, cli_has(c, CLI_DRY_RUN) ? "recipients" : "changed_recipients");
     size_t i, shown = 0;
     json_t *id;
     if (c->output == CLI_JSON || c->output == CLI_JSONL) {
         cli_api_dump(o, c->output == CLI_JSONL, &out);
-    } else if (c->output == CLI_TABLE) {
+    } else if (c->output == CLI_TABLE && (matched > 0 || json_array_size(json_object_get(o, "missing_shards")) == 0)) {
         if (cli_has(c, CLI_DRY_RUN))
-            pr_buf_printf(&out, "%llu messages match, nothing was changed\n", (unsigned long long)matched);
+            pr_buf_printf(&out, "%llu messages match, nothing was changed", (unsigned long long)matched);
         else
-            pr_buf_printf(&out, "%llu of %llu messages %s\n", (unsigned long long)changed, (unsigned long long)matched, done);
+            pr_buf_printf(&out, "%llu of %llu messages %s", (unsigned long long)(changed + ending), (unsigned long long)matched, done);
+        pr_buf_printf(&out, " (%llu recipient%s)\n", (unsigned long long)recipients, plural(recipients));
     }
     if (c->output == CLI_NAME || (c->output == CLI_TABLE && cli_has(c, CLI_DRY_RUN))) {
         shown = json_array_size(json_object_get(o, "sample"));
@@ -272,20 +313,27 @@ static int report(const struct cli *c, const json_t *o, size_t asked, const char
     int code = cli_print(&out);
     if (code != CLI_OK)
         return code;
+    if (cli_api_num(o, "expired") > 0)
+        return cli_fail(changed + ending > 0 ? CLI_PARTIAL : CLI_REFUSED,
+                        "some shards were left alone, because they no longer have the preview: it was too old or too "
+                        "large, or their leader has changed. Repeat the command");
     if (matched == 0)
-        return cli_fail(CLI_NOTHING, "no message matched");
+        return cli_none(o, "no message matched");
     if (shown > 0 && shown < matched)
         cli_note("%zu of %llu ids shown; `postrider queue list -o name --limit 0` has all, with the same filter", shown, (unsigned long long)matched);
-    if (cli_has(c, CLI_DRY_RUN))
-        say_others(o);
+    say_others(o);
+    if (c->output == CLI_TABLE)
+        say_selection(o);
+    if (ending > 0)
+        cli_note("%llu of them in delivery: they may still arrive, but are not tried again", (unsigned long long)ending);
     if (busy > 0)
         cli_note("skipped %llu in delivery: try again when the attempt has finished. "
                  "`postrider msg hold` keeps them from the next attempt",
                  (unsigned long long)busy);
     if (cli_api_str(o, "problem")[0] != '\0')
-        cli_note("not requeued, %s", cli_api_str(o, "problem"));
-    else if (!cli_has(c, CLI_DRY_RUN) && changed + busy < matched)
-        say_unchanged(verb, matched - changed - busy);
+        cli_note("not %s, %s", strcmp(verb, "retry") == 0 ? "retried" : done, cli_api_str(o, "problem"));
+    else if (!cli_has(c, CLI_DRY_RUN) && changed + busy + ending < matched)
+        say_unchanged(verb, matched - changed - busy - ending);
     if (!cli_has(c, CLI_DRY_RUN) && (changed < matched || matched < asked))
         return CLI_PARTIAL;
     return CLI_OK;

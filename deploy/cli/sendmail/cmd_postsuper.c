@@ -40,7 +40,7 @@ static void call(struct job *j, const struct action *a, const char *key, json_t 
     int code = cli_act(&j->api, body, &answer);
     if (code != CLI_OK && code != CLI_NOTHING)
         j->code = code == CLI_AUTH ? EX_NOPERM : code == CLI_USAGE ? EX_DATAERR : EX_UNAVAILABLE;
-    j->changed += cli_api_num(answer, "changed");
+    j->changed += cli_api_num(answer, "changed") + cli_api_num(answer, "ending");
     json_decref(answer);
     json_decref(body);
 }

@@ -5,6 +5,7 @@
 #include "common/http/workers.h"
 #include "common/json/tree.h"
 #include "common/sys/clock.h"
+#include "scheduler/api/campaigns/campaigns.h"
 #include "scheduler/api/customers/names.h"
 #include "scheduler/api/gather.h"
 #include "scheduler/api/in_force.h"
@@ -13,7 +14,6 @@
 #include "scheduler/shard/customers.h"
 #include "scheduler/shard/shard_internal.h"
 #include "scheduler/stats/query.h"
-#include "scheduler/storage/queue/campaign_rows.h"
 #include "scheduler/storage/queue/event_read.h"
 #include "scheduler/storage/queue/suppress_index.h"
 #include "scheduler/storage/queue/tenant_mail.h"
@@ -246,6 +246,12 @@ static bool are_known(struct node *n, const struct pr_http_request *req, struct 
 
 static struct pr_slice text_of(const json_t *o, const char *member) { return pr_slice_str(pr_tree_text(o, member)); }
 
+/* These make no new name, and their answer says if there was nothing to end. */
+static bool ends_something(const json_t *body)
+{
+    return pr_slice_eq_str(text_of(body, "action"), "resume") || pr_slice_eq_str(text_of(body, "action"), "remove");
+}
+
 static bool rows_are_known(struct node *n, const struct pr_http_request *req, const json_t *rows, struct pr_buf *reterr)
 {
     json_t *seen = json_object();
@@ -260,8 +266,7 @@ static bool rows_are_known(struct node *n, const struct pr_http_request *req, co
     return known;
 }
 
-/* Only the node that is asked first judges, because others may know less. A resumption makes no new name, and says
- * itself if there is nothing to end. */
+/* Only the node that is asked first judges, because others may know less. */
 bool sched_names_refuse(struct node *n, const struct pr_http_request *req, const struct api_operation *op,
                         struct pr_http_response *out)
 {
@@ -272,7 +277,7 @@ bool sched_names_refuse(struct node *n, const struct pr_http_request *req, const
     const json_t *confirmed = json_object_get(body, "new_name");
     if (confirmed != NULL && !json_is_boolean(confirmed) && !json_is_null(confirmed))
         pr_http_error(out, 400, "invalid", "new_name must be true or false");
-    else if (!json_is_true(confirmed) && !pr_slice_eq_str(text_of(body, "action"), "resume") &&
+    else if (!json_is_true(confirmed) && !ends_something(body) &&
              !(are_known(n, req, text_of(body, "tenant"), text_of(body, "campaign"), &why) &&
                rows_are_known(n, req, json_object_get(body, "addresses"), &why)))
         pr_http_error(out, 409, "unknown_name", "%s", pr_buf_cstr(&why));

@@ -152,6 +152,9 @@ static void write_refusal(struct survey *s, struct pr_http_response *out)
     out->status = s->refusal.status;
     if (!is_final(out->status) || (out->status == 404 && !changes(s)))
         put_missing(s, s->op->scope == API_SHARDS, error);
+    if (out->status == 404 && json_array_size(json_object_get(error, "missing_shards")) > 0)
+        pr_tree_put(json_object_get(error, "error"), "message",
+                    json_string("the result is unknown: nothing was found, but some shards do not answer"));
     pr_tree_write(error, &out->body);
     json_decref(error);
 }

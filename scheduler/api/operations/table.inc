@@ -115,7 +115,7 @@ OP("listSuspensions", "GET", "suspensions", sched_api_suspensions, VIEWER, SHARD
    .complete = true, .merge = &sched_merge_suspensions, .walk = sched_walk_limits, .gives = "Suspensions")
 OP("changeSuspension", "POST", "suspensions", sched_api_suspend, OPERATOR, SHARDS,
    "Suspend or resume a destination, source, tenant, provider or campaign",
-   .complete = true, .merge = &sched_merge_change, .walk = sched_walk_change, .takes = "SuspensionChange",
+   .complete = true, .merge = &sched_merge_change, .walk = sched_walk_change, .names = true, .takes = "SuspensionChange",
    .gives = "Changed")
 OP("listCampaigns", "GET", "campaigns", sched_api_campaigns, VIEWER, ANY, "List campaigns with their state",
    .tenants = true, .gives = "Campaigns",
@@ -126,7 +126,7 @@ OP("listCampaigns", "GET", "campaigns", sched_api_campaigns, VIEWER, ANY, "List 
           INTERNAL("since")))
 OP("changeCampaign", "POST", "campaigns", sched_api_campaign_change, OPERATOR, ANY,
    "Cancel or resume one tenant's campaign, or say that all its mail is submitted",
-   .tenants = true, .takes = "CampaignChange", .gives = "CampaignChanged")
+   .tenants = true, .names = true, .takes = "CampaignChange", .gives = "CampaignChanged")
 OP("listOverrides", "GET", "overrides", sched_api_overrides, VIEWER, SHARDS, "List temporary limits",
    .complete = true, .merge = &sched_merge_overrides, .walk = sched_walk_limits, .gives = "Overrides")
 OP("changeOverride", "POST", "overrides", sched_api_override, OPERATOR, SHARDS,
@@ -227,9 +227,9 @@ OP("listSuppressions", "GET", "suppressions", sched_api_suppressions, VIEWER, AN
           NUMBER("limit", 1, 10000, "Page size; exceeded if the last address has more entries", .usual = 100), CURSOR))
 OP("changeSuppressions", "POST", "suppressions", sched_api_suppress, OPERATOR, ANY,
    "Add or remove suppressed addresses",
-   .tenants = true, .takes = "SuppressionChange", .gives = "SuppressionsChanged")
+   .tenants = true, .names = true, .takes = "SuppressionChange", .gives = "SuppressionsChanged")
 OP("createErasure", "POST", "erasures", sched_api_erase, OPERATOR, ANY, "Erase a person's address, in the background",
-   .self_service = true, .takes = "ErasureRequest", .gives = "202=Erasure")
+   .self_service = true, .names = true, .takes = "ErasureRequest", .gives = "202=Erasure")
 OP("listErasures", "GET", "erasures", sched_api_erasures, VIEWER, ANY, "List erasures, newest first",
    .tenants = true, .gives = "Erasures",
    PARAMS(TEXT("tenant", "Tenant name"), NUMBER("limit", 1, 10000, "Page size", .usual = 100), CURSOR))

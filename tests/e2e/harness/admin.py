@@ -48,6 +48,13 @@ class Admin:
         return http.client.HTTPConnection(host, int(port), timeout=self.timeout)
 
     def request(self, method, path, body=None, headers=None):
+        """Tests invent their tenants and campaigns, so it confirms a new name when it is asked to."""
+        answer = self.request_once(method, path, body, headers)
+        if answer[0] == 409 and b'"unknown_name"' in answer[1]:
+            return self.request_once(method, path, json.dumps({**json.loads(body), "new_name": True}), headers)
+        return answer
+
+    def request_once(self, method, path, body=None, headers=None):
         c = self.connection()
         try:
             headers = dict(headers or {})

@@ -12,7 +12,12 @@ class Cli:
     def __init__(self, box):
         self.box = box
 
-    def run(self, *words, config=True, timeout=60, env=None, **kw):
+    def run(self, *words, **kw):
+        """Tests invent their tenants and campaigns, so it confirms a new name when it is asked to."""
+        r = self.run_once(*words, **kw)
+        return self.run_once(*words, "--new-name", **kw) if r.returncode and "add --new-name" in r.stderr else r
+
+    def run_once(self, *words, config=True, timeout=60, env=None, **kw):
         if words[:1] in (("notes",), ("cache",), ("events",)):
             barrier.flush()
         # Before the words: they may hold a "--".
@@ -29,9 +34,11 @@ class Cli:
         return r.stdout
 
     def delete(self, which):
-        """Removes mail that a test leaves behind. A message cannot be deleted while a deliverer has it."""
-        done = (0, 3) if which == "--all" else (0,)  # the queue may be empty, but a named message must exist
-        wait_until(lambda: self.run("msg", "delete", "--yes", which).returncode in done, 30, f"{which} deleted")
+        """Removes mail that a test leaves behind. A message stays until the deliverer that has it is done."""
+        first = self.run("msg", "delete", "--yes", which).returncode
+        assert first != 3 or which == "--all", "the queue may be empty, but a named message must exist"
+        if first not in (0, 3):
+            wait_until(lambda: self.run("msg", "delete", "--yes", which).returncode in (0, 3), 30, f"{which} deleted")
 
     def json(self, *words, **kw):
         return json.loads(self.ok(*words, "-o", "json", **kw))

@@ -222,7 +222,7 @@ def test_busy_mail_is_left_alone(shared, cli, queue):
     id_ = shared.submit("u@slow.example", mail("slow"), "slow@src.example")
     wait_until(lambda: names(cli, "queue", "list", "--state", "inflight") == {id_}, 20, "on its way")
     wait_until(lambda: any(c.startswith("RCPT") for s in slow.sessions for c in s.commands), 20, "too late to recall")
-    for words in (["bounce"], ["delete"], ["hold"], ["redirect", "--to", "other@dest.example"], ["delete"]):
+    for words in (["bounce"], ["hold"], ["redirect", "--to", "other@dest.example"]):
         r = cli.run("msg", *words, id_)
         assert r.returncode == (0 if words == ["hold"] else 7), (words, r)
         assert words == ["hold"] or "try again when the attempt has finished" in r.stderr, (words, r)

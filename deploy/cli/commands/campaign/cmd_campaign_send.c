@@ -15,6 +15,7 @@
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/file.h"
+#include "deploy/cli/client/known_names.h"
 #include "deploy/cli/client/output.h"
 #include "deploy/cli/client/request.h"
 #include "deploy/cli/client/wait.h"
@@ -421,6 +422,8 @@ int cli_cmd_campaign_send(struct cli *c)
         code = cli_readers_open(&m.readers, c->args[1], stored ? NULL : pr_buf_cstr(&head));
     if (code == CLI_OK && m.posting.url == NULL)
         code = cli_api_init(&m.api, c);
+    if (code == CLI_OK && m.posting.url == NULL)
+        code = cli_confirm_tenant(c, &m.api);
     if (m.api.config != NULL)
         pr_buf_printf(&socket, "%s/inject.http", m.api.config->runtime_dir);
     m.posting.socket = pr_buf_cstr(&socket);

@@ -48,7 +48,7 @@ static void show_entry(const struct cli *c, const json_t *e, uint64_t n, struct 
 
 struct listed {
     uint64_t n, total;
-    bool more, enabled;
+    bool more, enabled, behind;
 };
 
 /* Prints each page as it comes, because there may be millions. limit 0: all. */
@@ -74,6 +74,7 @@ static int list_pages(const struct cli *c, struct api *a, const char *by, uint64
         }
         ret->total = cli_api_num(page, "total");
         ret->enabled = cli_api_bool(page, "enabled");
+        ret->behind = ret->behind || cli_api_bool(page, "behind");
         pr_buf_clear(&cursor);
         pr_buf_str(&cursor, cli_api_str(page, "next"));
         json_decref(page);
@@ -104,6 +105,8 @@ static int list(const struct cli *c, const char *by, uint64_t limit, struct list
         code = cli_print(&out);
     if (code == CLI_OK && !ret->enabled)
         cli_note("suppression.enabled is false, so the list stops no mail");
+    if (code == CLI_OK && ret->behind)
+        code = cli_fail(CLI_PARTIAL, "recent changes of the list may be missing: see `postrider cluster status`");
     pr_buf_fini(&out);
     cli_table_fini(&t);
     cli_api_fini(&a);
@@ -131,8 +134,9 @@ int cli_cmd_suppress_show(struct cli *c)
 struct changing {
     struct api api;
     json_t *body, *addresses;
+    json_t *lifted; /* the first entries that were removed */
     size_t bytes;
-    uint64_t changed, left, bad;
+    uint64_t changed, left, opt_outs, bad;
 };
 
 static int set_text(const struct cli *c, enum cli_option o, json_t *body)
@@ -146,9 +150,11 @@ static int begin(const struct cli *c, const char *action, struct changing *x)
 {
     const char *span = c->values[CLI_FOR];
     uint64_t ms = 0;
-    *x = (struct changing){.body = json_pack("{s:s,s:[]}", "action", action, "addresses")};
+    *x = (struct changing){.body = json_pack("{s:s,s:[]}", "action", action, "addresses"), .lifted = json_array()};
     x->addresses = json_object_get(x->body, "addresses");
     cli_api_add_wishes(c, x->body);
+    if (cli_has(c, CLI_EXACT))
+        pr_tree_put(x->body, "exact", json_true());
     if (span != NULL && strcmp(span, "ever") != 0 && (!cli_parse_duration(span, &ms) || ms < 1000))
         return cli_fail(CLI_USAGE, "--for must be a time like 30m or 90d, or ever, not \"%s\"", span);
     if (span != NULL)
@@ -167,6 +173,9 @@ static int send_batch(struct changing *x)
     int code = cli_api_one(&x->api, "POST", PATH, x->body, &answer);
     x->changed += cli_api_num(answer, "changed");
     x->left += cli_api_num(answer, "left");
+    x->opt_outs += cli_api_num(answer, "opt_outs");
+    if (json_array_size(x->lifted) == 0)
+        (void)json_array_extend(x->lifted, json_object_get(answer, "entries"));
     json_array_foreach(json_object_get(answer, "refused"), i, refused) {
         x->bad++;
         cli_note("%s: %s", cli_api_str(json_array_get(x->addresses, cli_api_num(refused, "index")), "address"), cli_api_str(refused, "error"));
@@ -197,12 +206,21 @@ static int tell(const struct cli *c, const struct changing *x, const char *done)
 {
     struct pr_buf out = {0};
     if (c->output == CLI_JSON || c->output == CLI_JSONL)
-        pr_json(&out, J_OBJECT(NULL, J_UINT("changed", x->changed), J_UINT("refused", x->bad), J_BOOL("dry_run", cli_has(c, CLI_DRY_RUN))),
+        pr_json(&out, J_OBJECT(NULL, J_UINT("changed", x->changed), J_UINT("refused", x->bad),
+                               J_IF(x->opt_outs > 0, J_UINT("opt_outs", x->opt_outs)), J_BOOL("dry_run", cli_has(c, CLI_DRY_RUN))),
                 J_END_LINE);
     else
         pr_buf_printf(&out, "%llu %s %s%s\n", (unsigned long long)x->changed, x->changed == 1 ? "entry" : "entries",
                       cli_has(c, CLI_DRY_RUN) ? "would be " : "", done);
     int code = cli_print(&out);
+    for (size_t i = 0; c->output == CLI_TABLE && i < json_array_size(x->lifted); i++) {
+        const json_t *e = json_array_get(x->lifted, i);
+        cli_note("%s: %s, tenant %s, list %s", cli_api_str(e, "address"), cli_api_str(e, "cause"), or_all(cli_api_str(e, "tenant")),
+                 or_all(cli_api_str(e, "list")));
+    }
+    if (x->opt_outs > 0)
+        cli_note("unsubscribes and complaints that stay: %llu. To lift one, name its --cause and --tenant: see "
+                 "`postrider suppress show ADDRESS`", (unsigned long long)x->opt_outs);
     if (x->left > 0)
         cli_note("an entry for all tenants or all lists still stops this mail: see `postrider suppress show ADDRESS`");
     return code != CLI_OK ? code : x->changed == 0 ? (x->bad > 0 ? CLI_FAILED : CLI_NOTHING) : x->bad > 0 ? CLI_PARTIAL : CLI_OK;
@@ -217,6 +235,7 @@ static int end(const struct cli *c, struct changing *x, int code, const char *do
     else if (x->changed > 0 && !cli_has(c, CLI_DRY_RUN))
         cli_note("%llu entries were %s before that; it is safe to run the command again", (unsigned long long)x->changed, done);
     json_decref(x->body);
+    json_decref(x->lifted);
     cli_api_fini(&x->api);
     return code;
 }
@@ -329,6 +348,7 @@ static int read_again(const struct import *first, enum pass pass, enum mail_caus
     struct changing x;
     int code = begin(i.c, pass == PASS_ADD ? "add" : "remove", &x);
     x.api.quiet = pass == PASS_LOOK;
+    pr_tree_put(x.body, "new_name", json_true()); /* the first pass has asked */
     if (pass != PASS_ADD) {
         (void)json_object_del(x.body, "for_s");
         (void)json_object_update_new(x.body, json_pack("{s:s, s:b, s:b}", "cause", pr_mail_cause_names[cause],
@@ -339,6 +359,7 @@ static int read_again(const struct import *first, enum pass pass, enum mail_caus
         code = send_rows(&i, &x, pass != PASS_ADD, pass == PASS_LOOK ? ROWS_LOOKED_AT : SIZE_MAX);
     *ret_changed = x.changed;
     json_decref(x.body);
+    json_decref(x.lifted);
     cli_api_fini(&x.api);
     return code;
 }
