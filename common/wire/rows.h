@@ -132,7 +132,7 @@ struct wire_waiting {
     struct pr_slice page; /* scheduler/stats/waiting.h */
 };
 
-/* What a shard has had of a campaign: scheduler/storage/queue/campaign_rows.h. */
+/* What a shard has had of a campaign: scheduler/storage/queue/campaigns/campaign_rows.h. */
 struct wire_campaign {
     uint64_t first_ms, last_ms;    /* when messages were accepted */
     uint64_t start_ms;             /* the earliest first attempt since it last had nothing queued */

@@ -4,7 +4,7 @@
 
 #include "scheduler/core/progress.h"
 #include "scheduler/shard/shard_internal.h"
-#include "scheduler/storage/queue/campaign_rows.h"
+#include "scheduler/storage/queue/campaigns/campaign_rows.h"
 
 struct flow_entry {
     uint32_t flow_id;

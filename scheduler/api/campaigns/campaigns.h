@@ -7,7 +7,7 @@
 
 #include "scheduler/api/api.h"
 #include "scheduler/api/campaigns/progress.h"
-#include "scheduler/storage/queue/campaign_rows.h"
+#include "scheduler/storage/queue/campaigns/campaign_rows.h"
 
 enum { CAMPAIGNS_PAGE_MAX = 1000 };
 

@@ -1,6 +1,6 @@
 #include "common/base/alloc.h"
 #include "scheduler/shard/campaigns/cancels_state.h"
-#include "scheduler/storage/queue/campaign_rows.h"
+#include "scheduler/storage/queue/campaigns/campaign_rows.h"
 
 void sched_cancel_look_again(struct shard_cancels *x, struct cancel *c, uint64_t pause_ms)
 {

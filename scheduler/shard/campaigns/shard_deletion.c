@@ -4,7 +4,7 @@
 #include "scheduler/shard/campaigns/cancels_state.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_parts.h"
-#include "scheduler/storage/queue/campaign_rows.h"
+#include "scheduler/storage/queue/campaigns/campaign_rows.h"
 #include "scheduler/storage/queue/tenant_mail.h"
 
 enum { PAGE = 512, POLL_MS = 10 };

@@ -142,5 +142,5 @@ static void forget(struct shard *s)
     *s->campaigns = (struct shard_campaigns){0};
 }
 
-const struct shard_part sched_shard_campaigns_part = {SHARD_STATE(campaigns), .fini = forget, .step_down = forget,
-                                                      .second = second, .turn = turn};
+const struct shard_part sched_shard_campaigns_part = {SHARD_STATE(campaigns), .fini = forget,   .step_down = forget,
+                                                      .taken_over = second,   .second = second, .turn = turn};

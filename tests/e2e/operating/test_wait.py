@@ -83,8 +83,8 @@ def test_deferred_and_held(shared, receiver, domain):
 
 
 def test_a_misspelt_campaign(shared):
-    done = Cli(shared).run("campaign", "suspend", "sprnig")
-    assert done.returncode == 0 and "check the spelling" in done.stderr
+    done = Cli(shared).run_once("campaign", "suspend", "sprnig")
+    assert done.returncode == 4 and "--new-name" in done.stderr
 
 
 def test_bad_questions(shared):

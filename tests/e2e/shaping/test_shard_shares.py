@@ -1,4 +1,5 @@
 """Tenants' shares of the flows in memory and of the event log."""
+
 import time
 
 import pytest
@@ -16,9 +17,14 @@ TENANTS = ("loud", "wide", "quiet")
 def start(box, config):
     port = free_port()
     box.as_tenant = {t: Api(port, new_token(box, t, t)) for t in TENANTS}
-    box.start(config={"ingress": {"http": {"address": f"127.0.0.1:{port}", "tokens": f"{box.dir}/tokens"}},
-                      "routes": [{"domain": "*", "via": f"[{box.sink.host}]:{box.sink.port}"}],
-                      "tenants": [{"name": t, "quota": "1000000/d"} for t in TENANTS], **config})
+    box.start(
+        config={
+            "ingress": {"http": {"address": f"127.0.0.1:{port}", "tokens": f"{box.dir}/tokens"}},
+            "routes": [{"domain": "*", "via": f"[{box.sink.host}]:{box.sink.port}"}],
+            "tenants": [{"name": t, "quota": "1000000/d"} for t in TENANTS],
+            **config,
+        }
+    )
 
 
 @pytest.fixture
@@ -53,6 +59,8 @@ def test_campaigns_share_flows_and_can_still_be_suspended(small):
     assert [m["attempts"] for m in small.messages(campaign="spring")] == [0]
     cli.ok("campaign", "resume", "spring")
     small.sink.wait(n=201)
+    assert cli.json("campaign", "cancel", "run-79", "--yes")["recipients"] == 100
+    assert not small.messages(campaign="run-79") and small.messages(campaign="run-78")
 
     answers = [schedule(small, "wide", range(i, i + 500)) for i in range(0, 8000, 500)]
     assert (answers[0][0], answers[-1][0], answers[-1][1]["error"]["code"]) == (200, 429, "over_share")

@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "common/wire/messages.h"
-#include "scheduler/storage/queue/campaign_rows.h"
+#include "scheduler/storage/queue/campaigns/campaign_rows.h"
 #include "scheduler/storage/queue/rows.h"
 #include "tests/unit/queue/fsm_fixture.h"
 

@@ -1,7 +1,7 @@
 #include "scheduler/storage/queue/apply/fsm_campaigns.h"
 
 #include "common/base/alloc.h"
-#include "scheduler/storage/queue/campaign_rows.h"
+#include "scheduler/storage/queue/campaigns/campaign_rows.h"
 #include "scheduler/storage/queue/rows.h"
 
 enum ring { RING_OF_SINGLES, RING_OF_SEVERAL };

@@ -1,4 +1,4 @@
-#include "scheduler/storage/queue/campaign_rows.h"
+#include "scheduler/storage/queue/campaigns/campaign_rows.h"
 
 #include "common/wire/messages.h"
 #include "scheduler/storage/queue/queue_read_internal.h"
@@ -51,11 +51,30 @@ int pr_campaign_read(struct stage *s, struct pr_slice name, struct wire_campaign
     return rc == PR_ENOTFOUND ? 0 : rc;
 }
 
+struct ending {
+    struct stage *stage;
+    struct pr_slice name;
+    uint64_t recipients;
+};
+
+static bool add_ending(void *data, const struct pr_qread_lease *l)
+{
+    struct ending *e = data;
+    struct pr_arena arena = {0};
+    struct pr_qread_job j;
+    if (pr_qread_job(e->stage, l->msg_id, l->group, 0, &arena, NULL, &j) == 0 && j.group.rcpts != NULL &&
+        pr_slice_eq(pr_campaign_of_message(j.msg.tenant, j.msg.envelope, &arena), e->name))
+        for (uint32_t i = 0; i < j.group.n_rcpts; i++)
+            e->recipients += j.group.rcpts[i].deleted;
+    pr_arena_fini(&arena);
+    return true;
+}
+
 uint64_t pr_campaign_ending(struct stage *s, struct pr_slice name)
 {
-    (void)s;
-    (void)name;
-    return 0;
+    struct ending e = {s, name, 0};
+    struct qread_lease_cursor cursor = {0};
+    return pr_qread_leases(s, &cursor, UINT32_MAX, add_ending, &e, &(bool){false}) == 0 ? e.recipients : 0;
 }
 
 void pr_campaign_keys(struct pr_slice tenant, struct pr_arena *arena, struct pr_slice *ret_from,
