@@ -1,19 +1,22 @@
 /* Postrider's dashboard: plain JavaScript on the public admin API, no build step, nothing from elsewhere. All text that came
  * by mail or from other servers goes into the page as text nodes, never as markup. Here: which page is shown, and when it is asked for
  * again. */
-import { $, call, clock, plain, plural, Refused, Silent, some, state } from './base.js';
+import { $, call, clock, may, plain, plural, Refused, Silent, some, state } from './base.js';
 import { cluster, inbox } from './cluster.js';
-import { askStop } from './destination.js';
 import { events, messages, showMessage } from './messages.js';
 import { drawSilence, overview } from './overview.js';
+import { fieldOf, searchFor } from './search.js';
+import { askToken } from './signin.js';
 import { suppressions } from './suppressions.js';
+import { askStop } from './suspensions.js';
 
 /* Loaded when it is first shown. */
 const deliverability = async params => (await import('./deliverability/page.js')).deliverability(params);
+const campaigns = async params => (await import('./campaigns.js')).campaigns(params);
 const tenants = async params => (await import('./tenants.js')).tenants(params);
 const account = async params => (await import('./tenants.js')).account(params);
-const pages = { overview: [overview, 2500], deliverability: [deliverability, 30000], messages: [messages, 0], tenants: [tenants, 5000], account: [account, 10000], suppressions: [suppressions, 0], events: [events, 1000], cluster: [cluster, 4000], inbox: [inbox, 2000] };
-const CUSTOMER_TABS = ['account', 'deliverability', 'messages', 'suppressions'];
+const pages = { overview: [overview, 2500], deliverability: [deliverability, 30000], campaigns: [campaigns, 5000], messages: [messages, 0], tenants: [tenants, 5000], account: [account, 10000], suppressions: [suppressions, 0], events: [events, 1000], cluster: [cluster, 4000], inbox: [inbox, 2000] };
+const CUSTOMER_TABS = ['account', 'deliverability', 'campaigns', 'messages', 'suppressions'];
 const OPERATOR_TABS = [...document.querySelectorAll('.tabs a:not([hidden])')].map(a => a.dataset.page);
 const LEARN_MS = 15000;
 let timer = 0, turn = 0;
@@ -30,6 +33,10 @@ const ifAllowed = path => call(path).catch(e => { if (e.code !== 'operators_only
 async function learn() {
   if (Date.now() - state.learnt < LEARN_MS) return;
   const status = await ifAllowed('/api/v1/status');
+  state.role = status ? (await call('/api/v2/caller')).role : '';
+  $('suspend').hidden = !may('operator');
+  $('tenant-new').hidden = !may('admin');
+  $('suppression-new').hidden = !!status && !may('operator');
   /* Without customers.self_service, a tenant's credential opens one page. */
   const customer = !status && (await ifAllowed('/api/v2/credentials?limit=1'))?.credentials[0].tenant || '';
   if (state.tenantOnly !== !status || state.customer !== customer) {
@@ -63,7 +70,7 @@ function tellSilence(silent) {
 export async function tick() {
   clearTimeout(timer);
   const mine = ++turn;
-  let trouble = '', silent = false;
+  let trouble = '', silent = false, stranger = null;
   state.missingShards = [];
   try {
     if (!document.hidden) {
@@ -73,10 +80,12 @@ export async function tick() {
     }
   } catch (e) {
     silent = e instanceof Silent;
-    trouble = e instanceof Refused ? e.message : 'The dashboard ran into an error. Reload the page.';
+    if (e.status === 401 || e.status === 403 && !state.learnt) stranger = e;
+    trouble = stranger ? 'Sign in to see this page.' : e instanceof Refused ? e.message : 'The dashboard ran into an error. Reload the page.';
     if (!(e instanceof Refused || silent)) console.error(e);
   }
-  if (mine !== turn) return;
+  if (mine !== turn) return; /* this also drops the refusal of an earlier token */
+  if (stranger) askToken(stranger);
   if (!document.hidden) trouble = tellSilence(silent) || trouble;
   const absent = [state.missing.length && `from ${some(state.missing)}`,
     state.missingShards.length && `for shard${state.missingShards.length > 1 ? 's' : ''} ${some(state.missingShards)}`].filter(Boolean);
@@ -85,6 +94,12 @@ export async function tick() {
   $('trouble').textContent = plain(trouble);
   const [, every] = pages[route().page];
   if (every || trouble) timer = setTimeout(tick, every || 3000);
+}
+
+/* After a change: also the pages that otherwise keep what they show. */
+export function redraw() {
+  state.changes++;
+  return tick();
 }
 
 function showPage() {
@@ -105,18 +120,21 @@ export function start() {
   turnTo();
 }
 
+function search(typed) {
+  const next = `#/messages?${searchFor(typed)}`;
+  if (location.hash === next) tick(); else location.hash = next;
+}
+
 $('find').addEventListener('submit', e => {
   e.preventDefault();
   const q = $('q').value.trim();
   if (!q) return;
   if (/^[0-9A-Za-z]{16}$/.test(q)) { showMessage(q); return; }
-  const kind = q.includes('@') ? 'recipient' : /[[:]/.test(q) ? 'destination' : 'domain';
-  location.hash = `#/messages?${kind}=${encodeURIComponent(q)}`;
+  search([[fieldOf(q), q]]);
 });
 $('filter').addEventListener('submit', e => {
   e.preventDefault();
-  const next = `#/messages?${new URLSearchParams([...new FormData(e.target)].filter(([, v]) => v))}`;
-  if (location.hash === next) tick(); else location.hash = next;
+  search([...new FormData(e.target)]);
 });
 $('drawer-close').addEventListener('click', () => $('drawer').close());
 $('drawer').addEventListener('click', e => { if (e.target === $('drawer') && e.offsetX < 0) $('drawer').close(); });
@@ -129,5 +147,5 @@ document.addEventListener('keydown', e => {
   if (e.key === '/' && !e.ctrlKey && !e.metaKey && !/^(INPUT|SELECT|TEXTAREA)$/.test(document.activeElement.tagName)) { e.preventDefault(); $('q').select(); }
 });
 document.addEventListener('visibilitychange', () => { if (!document.hidden) tick(); });
-addEventListener('hashchange', () => { if ($('drawer').open) $('drawer').close(); turnTo(); });
+addEventListener('hashchange', () => { if ($('drawer').open) $('drawer').close(); $('acting').hidden = true; turnTo(); });
 start();

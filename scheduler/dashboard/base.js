@@ -1,10 +1,14 @@
 /* What every part of the page needs: elements, words, the admin API, tables, the drawer. */
-import { start } from './app.js';
 import { csvButton, shownRows } from './csv.js';
 
 export const $ = id => document.getElementById(id);
 const SVG = 'http://www.w3.org/2000/svg';
-export const state = { nodes: [null], span: '', flow: null, shape: new Map(), self: '', clustered: false, tenantOnly: false, customer: '', learnt: 0, heard: 0, ages: 0, judged: 0, missing: [], missingShards: [], events: [], position: '' };
+export const state = { nodes: [null], span: '', flow: null, shape: new Map(), self: '', clustered: false, role: '', tenantOnly: false, customer: '', changes: 0, learnt: 0, heard: 0, ages: 0, judged: 0, missing: [], missingShards: [], events: [], position: '' };
+
+const ROLES = ['viewer', 'operator', 'admin'];
+/* Whether the token has this role. What a tenant's credential may do is decided by state.tenantOnly. */
+export const may = role => ROLES.indexOf(state.role) >= ROLES.indexOf(role);
+export const mayOrOwns = role => state.tenantOnly || may(role);
 
 /* Text from others must not reorder or break what is shown around it. */
 export const plain = c => typeof c === 'string' ? c.replace(/[\x80-\x9f\u2028\u2029\p{Bidi_Control}]/gu, '\ufffd') : c;
@@ -33,8 +37,14 @@ export function span(ms) {
   if (s < 86400) return `${Math.floor(s / 3600)} h ${Math.floor(s % 3600 / 60)} min`;
   return `${Math.floor(s / 86400)} d ${Math.floor(s % 86400 / 3600)} h`;
 }
-export const clock = ms => new Date(ms).toLocaleTimeString('en-GB');
-export const moment = ms => Date.now() - ms < 72e6 ? clock(ms) : new Date(ms).toLocaleString('en-GB');
+/* All times are in UTC, like the days of the statistics, the logs and the exports. */
+const inUtc = options => {
+  const format = new Intl.DateTimeFormat('en-GB', { timeZone: 'UTC', ...options });
+  return ms => format.format(ms);
+};
+const day = inUtc({ dateStyle: 'medium' }), timeOfDay = inUtc({ timeStyle: 'medium' });
+export const clock = ms => `${timeOfDay(ms)} UTC`;
+export const moment = ms => day(ms) === day(Date.now()) ? clock(ms) : `${day(ms)}, ${clock(ms)}`;
 export const ago = ms => `${span(Date.now() - ms)} ago`;
 
 /* A time as figure and unit: 3 ms, 1.2 s, 14 min. */
@@ -76,33 +86,28 @@ function noteMissing(path, answer) {
   return answer;
 }
 
-export async function call(path, body, method = body ? 'POST' : 'GET') {
-  const headers = { Accept: 'application/json' };
+/* Requests that share this header are one line of the audit log. */
+export const newAction = () => ({ 'Postrider-Action': crypto.getRandomValues(new Uint32Array(4)).join('-') });
+
+export async function call(path, body, method = body ? 'POST' : 'GET', moreHeaders = {}) {
   const token = sessionStorage.getItem('token');
-  if (token) headers.Authorization = `Bearer ${token}`;
+  const headers = { Accept: 'application/json', ...token && { Authorization: `Bearer ${token}` }, ...moreHeaders };
   if (body) headers['Content-Type'] = 'application/json';
   const [answer, text] = await ask(path, { method, headers, body: body && JSON.stringify(body) });
   if (answer.status === 204) return null;
   if (answer.ok) return answer.headers.get('Content-Type').startsWith('application/json') ? noteMissing(path, JSON.parse(text)) : text;
   let error = {};
   try { error = noteMissing(path, JSON.parse(text)).error || {}; } catch { /* not ours: a proxy's page */ }
-  if (answer.status === 401) askToken();
   throw new Refused(answer.status, error.code || '', error.message || `HTTP ${answer.status}`, error.field);
 }
 
 /* "a, b, c and 97 more" */
 export const some = names => names.length > 6 ? `${names.slice(0, 5).join(', ')} and ${names.length - 5} more` : names.join(', ');
 
-function askToken() {
-  if ($('drawer').open) return;
-  const form = h('form', { class: 'act', onsubmit: e => {
-    e.preventDefault();
-    sessionStorage.setItem('token', new FormData(form).get('token'));
-    $('drawer').close();
-    start();
-  } }, h('label', { class: 'wide' }, 'Token', h('input', { name: 'token', type: 'password', required: true, autocomplete: 'off' })),
-  h('button', { class: 'main' }, 'Sign in'));
-  open('Sign in', h('p', {}, 'Enter your token or credential. It is kept until you close this tab. The operator finds a token in the server\'s data directory, by default in /var/lib/postrider/admin.token.'), form);
+/* Why an answer is not whole; empty if it is. */
+export function gap({ missing_shards: shards }) {
+  if (!shards?.length) return '';
+  return state.tenantOnly ? 'A part of the service is not responding' : `Shard${shards.length > 1 ? 's' : ''} ${some(shards)} ${shards.length > 1 ? 'do' : 'does'} not answer`;
 }
 
 /* whole: gives all objects of the list for its CSV, if the table shows only some; false: the list has a button elsewhere. */
@@ -139,6 +144,12 @@ export function open(title, ...content) {
   $('drawer-title').textContent = plain(title);
   $('drawer-body').replaceChildren(...content.flat().filter(Boolean).map(plain));
   if (!$('drawer').open) $('drawer').showModal();
+}
+
+/* What had the focus has just been replaced. */
+export function show(title, ...content) {
+  open(title, ...content);
+  $('drawer-title').focus();
 }
 
 export const facts = pairs => h('dl', { class: 'facts' }, pairs.filter(p => p && p[1] !== '' && p[1] !== null && p[1] !== undefined).flatMap(([k, v]) => [h('dt', {}, k), h('dd', {}, v)]));

@@ -1,6 +1,6 @@
 /* Who takes part, where mail leaves from, the configuration; the inbox of the trial sink. */
-import { $, attempt, bytes, call, h, moment, number, open, plural, replaceTable, some, span, state, table } from './base.js';
-import { allPages, csvButton } from './csv.js';
+import { $, attempt, bytes, call, h, may, moment, number, open, plural, replaceTable, some, span, state, table } from './base.js';
+import { allPages, csvButton, Partial } from './csv.js';
 
 /* Of more shards than these, the table has only those that are not at rest. */
 const SHARDS_SHOWN = 24;
@@ -115,20 +115,28 @@ function configPanel(config) {
     h('p', {}, h('button', { type: 'button', 'data-dest': 'reload', onclick: askReload }, 'Reload configuration…')));
 }
 
-function auditTable(acts) {
-  if (!acts.length) return h('p', { class: 'empty' }, 'No changes since startup.');
-  return table('cards', [['When'], ['Who'], ['Action'], ['Reason']], acts.slice(0, 50).map(a => h('tr', {},
+const AUDIT_LACKS = 'Not all nodes answer, so lines may be missing.';
+
+async function wholeAudit() {
+  const { audit, whole } = await call('/api/v2/audit');
+  if (whole === false) throw new Partial(AUDIT_LACKS, audit);
+  return audit;
+}
+
+function auditTable({ audit: acts, whole }) {
+  if (!acts.length) return h('p', { class: 'empty' }, whole === false ? 'Unknown.' : 'No changes yet.');
+  return table('cards', [['When'], ['Who'], ['Action'], ['Reason']], acts.map(a => h('tr', {},
     h('td', { class: 'short', 'data-head': 'When' }, moment(a.at_ms)), h('td', { 'data-head': 'Who' }, a.who),
-    h('td', { class: 'full' }, `${a.act} ${a.target}`, a.status >= 400 ? h('span', { class: 'tag bad' }, `refused, ${a.status}`) : ''), h('td', { class: 'full' }, a.reason))), () => acts);
+    h('td', { class: 'full' }, `${a.act} ${a.target}`, a.status >= 400 ? h('span', { class: 'tag bad' }, `refused, ${a.status}`) : ''), h('td', { class: 'full' }, a.reason))), wholeAudit);
 }
 
 export async function cluster() {
-  const [status, audit, sources, config, known] = await Promise.all([call('/api/v2/status'), call('/api/v2/audit'), call('/api/v2/sources'), call('/api/v2/config').catch(() => null), state.clustered ? call('/api/v1/cluster') : null]);
+  const [status, audit, sources, config, known] = await Promise.all([call('/api/v2/status'), call('/api/v2/audit?limit=50'), call('/api/v2/sources'), may('operator') ? call('/api/v2/config').catch(() => null) : null, state.clustered ? call('/api/v1/cluster') : null]);
   replaceTable($('nodes'), h('div', {},
     panel('Schedulers', advice(known), table('cards', [['Node'], ['State'], ['Leads'], ['Replicas', 'n'], ['Free disk', 'n'], ['Version']], nodeRows(status, known))),
     shardPanel(known),
     panel('Ingress and deliverers', '', peerTable(status)), sourcePanel(sources), configPanel(config)));
-  $('audit').replaceChildren(auditTable(audit.audit));
+  replaceTable($('audit'), h('div', {}, audit.whole === false && h('p', { class: 'why origin' }, AUDIT_LACKS), auditTable(audit)));
 }
 
 export async function inbox() {

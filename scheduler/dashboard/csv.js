@@ -1,5 +1,5 @@
 /* Any list as a file for spreadsheets. Columns and cells follow the same rules as the command's -o csv. */
-import { call, h, open } from './base.js';
+import { call, gap, h, moment, open, plural } from './base.js';
 
 const EARLIEST_TIME_MS = 1e12; /* a smaller number of milliseconds is a duration */
 
@@ -33,17 +33,36 @@ function linesOf(objects) {
   return ['\ufeff', line([...names]), ...objects.map(o => line(cellsOf(flatten(o))))];
 }
 
-export function allPages(path, member) {
+/* Rows may be missing; the message says why. */
+export class Partial extends Error {
+  constructor(message, rows) {
+    super(message);
+    this.rows = rows;
+  }
+}
+
+function lackOf(page) {
+  if (gap(page)) return `${gap(page)}.`;
+  if (page.on === false) return 'The event log is off.';
+  if (page.behind) return 'This node is not up to date: the latest events may be missing.';
+  return page.aged ? `The event log lacks events from before ${moment(page.whole_ms ?? page.since_ms)}.` : '';
+}
+
+/* convert: from the objects of all pages to the rows of the file. */
+export function allPages(path, member, convert = objects => objects) {
   return async () => {
     const url = new URL(path, location.href),
-      rows = [];
+      objects = [];
+    let lack = '';
     for (;;) {
       const page = await call(url.pathname + url.search);
-      if (page.missing_shards?.length) throw new Error('A part of the queue is not responding. Try again later.');
-      for (const row of page[member]) rows.push(row);
-      if (!page.next) return rows;
+      lack ||= lackOf(page);
+      for (const one of page[member]) objects.push(one);
+      if (!page.next) break;
       url.searchParams.set('cursor', page.next);
     }
+    if (lack) throw new Partial(lack, convert(objects));
+    return convert(objects);
   };
 }
 
@@ -54,6 +73,23 @@ export function shownRows(table) {
   return [...table.tBodies[0].rows].map(tr => Object.fromEntries(pairs(tr).filter(([head]) => head)));
 }
 
+function save(name, list) {
+  const href = URL.createObjectURL(new Blob(Array.isArray(list) ? linesOf(list) : [list], { type: 'text/csv' }));
+  h('a', { href, download: `postrider-${name}.csv` }).click();
+  setTimeout(() => URL.revokeObjectURL(href), 60000);
+}
+
+function offerPart(name, { message, rows }) {
+  const onclick = () => save(`${name}-incomplete`, rows);
+  open(
+    'The export is incomplete',
+    h('p', { class: 'fact' }, message),
+    rows.length
+      ? h('button', { type: 'button', id: 'export-part', onclick }, `Download the ${plural(rows.length, 'row')} found`)
+      : h('p', {}, 'No rows were found, so there is no file.'),
+  );
+}
+
 /* read() gives a list of objects, or CSV. It is not a plain link, because requests may need the token. */
 export function csvButton(name, read, label = 'CSV') {
   const onclick = async ({ target }) => {
@@ -61,11 +97,11 @@ export function csvButton(name, read, label = 'CSV') {
     target.textContent = 'Exporting…';
     try {
       const list = await read();
-      const href = URL.createObjectURL(new Blob(Array.isArray(list) ? linesOf(list) : [list], { type: 'text/csv' }));
-      h('a', { href, download: `postrider-${name}.csv` }).click();
-      setTimeout(() => URL.revokeObjectURL(href), 60000);
+      if (list.length) save(name, list);
+      else open('Nothing to export', h('p', {}, 'The list is empty.'));
     } catch (e) {
-      open('The export failed', h('p', {}, e.message));
+      if (e instanceof Partial) offerPart(name, e);
+      else open('The export failed', h('p', {}, e.message));
     }
     target.textContent = label;
   };

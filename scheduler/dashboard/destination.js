@@ -1,60 +1,24 @@
 /* One destination in the drawer; suspensions and limits set by hand. */
-import { tick } from './app.js';
-import { $, ago, call, attempt, facts, h, moment, number, open, plural, replaceTable, span, table } from './base.js';
+import { flushButton } from './actions.js';
+import { $, ago, call, attempt, facts, gap, h, may, moment, number, open, replaceTable, span, table } from './base.js';
 import { stateTag } from './overview.js';
 import { paceFacts, sourcesOf } from './pace.js';
+import { changeStop, forHowLong, ofTenant, reasonField, resumeForm, showSuspension, stopEnds, stopName, stopText, suspendForm } from './suspensions.js';
 import { askWait, waitView } from './wait.js';
-
-const stopName = s => s[s.scope];
-const ofTenant = s => s.scope === 'campaign' && s.tenant ? ` of ${s.tenant}` : '';
-const stopText = s => s.destination === '*' ? 'All mail' : s.scope === 'destination' ? s.destination : `${s.scope[0].toUpperCase()}${s.scope.slice(1)} ${stopName(s)}${ofTenant(s)}`;
-const stopEnds = s => s.until_ms ? `in ${span(s.until_ms - Date.now())}` : 'when resumed';
 
 /* An override is a suspension of limits, with others in their place. */
 const limitText = s => Object.entries(s.limits).map(([k, v]) => `${k.replaceAll('_', ' ')} ${v}`).join(', ');
 
-async function changeStop(body, path = '/api/v2/suspensions') {
-  const { shards: done, of } = await call(path, body);
-  if (done < of) throw new Error(`${done} of ${plural(of, 'shard')} applied the change; the others have no leader. Try again.`);
-  tick();
-  return 'Done.';
-}
-
-const forHowLong = (what, usual) => h('label', {}, what, h('select', { name: 'for' }, [['900', '15 minutes'], ['3600', '1 hour'], ['14400', '4 hours'], ['86400', '1 day'], ['0', 'indefinitely']].map(([v, t]) => h('option', { value: v, selected: v === usual }, t))));
-const reasonField = (required, hint) => h('label', { class: 'wide' }, 'Reason', h('input', { name: 'reason', required, maxlength: 200, placeholder: hint }));
-
-/* Suspends what `named` says of the form's fields, or ends `stop`. */
-function stopForm(stop, named, after, ...fields) {
-  const said = h('p', { class: 'said', role: 'status' });
-  const form = h('form', { class: 'act', onsubmit: e => {
-    e.preventDefault();
-    const f = new FormData(form);
-    const body = stop ? { action: 'resume', ...['tenant', 'campaign'].includes(stop.scope) && { origin: stop.origin || 'operator' }, ...stop.tenant && { tenant: stop.tenant }, [stop.scope]: stopName(stop) } : { action: 'suspend', ...named(f), for_s: Number(f.get('for')) || null };
-    attempt(form, said, async () => {
-      const text = await changeStop({ ...body, reason: f.get('reason') });
-      setTimeout(after, 400);
-      return text;
-    });
-  } },
-  stop ? null : [...fields, forHowLong('Suspend for', '0')], reasonField(!stop, stop ? '' : 'for the audit log and your colleagues'),
-  h('button', { class: stop ? 'main' : 'danger' }, stop ? 'Resume now' : 'Suspend'));
-  return { form, said };
-}
-
-function suspendForm(d) {
-  const { form, said } = stopForm(d.suspension, () => ({ destination: d.destination }), () => showDestination(d.destination));
-  const flush = async () => {
-    await call('/api/v2/flush', { destination: d.destination, reason: new FormData(form).get('reason') });
-    setTimeout(() => showDestination(d.destination), 400);
-    return 'Done.';
-  };
-  if (!d.suspension) form.append(h('button', { type: 'button', onclick: () => attempt(form, said, flush) }, 'Retry waiting mail now'));
-  form.append(said);
-  return d.suspension && d.suspension.destination !== d.destination ? [h('p', { class: 'why' }, `Resuming affects more than this destination: ${stopText(d.suspension)}.`), form] : form;
+function destinationForms(d) {
+  if (!may('operator')) return [];
+  const again = () => showDestination(d.destination), stop = d.suspension;
+  if (!stop) return [suspendForm(() => ({ destination: d.destination }), again), h('div', { class: 'actions' }, flushButton(d.destination, again))];
+  return [stop.destination !== d.destination && h('p', { class: 'why' }, `Resuming affects more than this destination: ${stopText(stop)}.`), resumeForm(stop, again)];
 }
 
 /* Sets other limits for `name`, or ends those of `s`. */
 function limitForm(s, name, after) {
+  if (!may('operator')) return null;
   const said = h('p', { class: 'said', role: 'status' });
   const form = h('form', { class: 'act', onsubmit: e => {
     e.preventDefault();
@@ -62,14 +26,15 @@ function limitForm(s, name, after) {
     const limits = Object.fromEntries(['connections', 'rate'].map(k => [k, (f.get(k) || '').trim()]).filter(([, v]) => v));
     const body = s ? { action: 'unset', [s.scope]: stopName(s) } : { action: 'set', destination: name, limits, for_s: Number(f.get('for')) || null };
     attempt(form, said, async () => {
-      const text = await changeStop({ ...body, reason: f.get('reason') }, '/api/v2/overrides');
-      setTimeout(after, 400);
-      return text;
+      const { changed } = await changeStop({ ...body, reason: f.get('reason') }, '/api/v2/overrides');
+      if (s && !changed) return 'Nothing was changed: these limits had already ended.';
+      await after();
+      return '';
     });
   } },
   s ? null : [h('label', {}, 'Connections', h('input', { name: 'connections', inputmode: 'numeric', placeholder: 'as configured', autocomplete: 'off' })),
     h('label', {}, 'Message rate', h('input', { name: 'rate', placeholder: 'e.g. 10/min', autocomplete: 'off', spellcheck: 'false' })), forHowLong('Override for', '3600')],
-  reasonField(!s, s ? '' : 'for the audit log and your colleagues'), h('button', { class: 'main' }, s ? 'End now' : 'Set limits'), said);
+  reasonField(!s), h('button', { class: 'main' }, s ? 'End now' : 'Set limits'), said);
   return form;
 }
 
@@ -79,7 +44,7 @@ const limitFacts = s => facts([['Limits', limitText(s)], ['Ends', s.until_ms ? s
 function limitsOf(d) {
   const after = () => showDestination(d.destination);
   const set = (d.overrides || []).map(s => [h('h3', {}, s.scope === 'destination' ? 'Limit override' : `Limit override for ${stopText(s)}`), limitFacts(s), limitForm(s, null, after)]);
-  return [...set.flat(), h('details', { class: 'limits' }, h('summary', {}, 'Override limits temporarily'), limitForm(null, d.destination, after))];
+  return [...set.flat(), may('operator') && h('details', { class: 'limits' }, h('summary', {}, 'Override limits temporarily'), limitForm(null, d.destination, after))];
 }
 
 const silentAbout = s => ({ source: s.name ? `mail from our source ${s.name}` : 'mail from our address', site: 'mail', sender: `mail from ${s.name}`,
@@ -93,38 +58,24 @@ function silencesOf(d) {
   if (!d.silences?.length) return [];
   const said = h('p', { class: 'said', role: 'status' }), form = h('form', { class: 'act' });
   const forget = s => attempt(form, said, async () => {
-    const text = await changeStop({ action: 'forget', destination: s.destination, about: s.about, name: s.name }, '/api/v2/silences');
-    setTimeout(() => showDestination(d.destination), 400);
-    return text;
+    await changeStop({ action: 'forget', destination: s.destination, about: s.about, name: s.name }, '/api/v2/silences');
+    setTimeout(() => form.isConnected && showDestination(d.destination), 400);
+    return 'Done.';
   });
   form.append(table('cards', [['Scope and reason'], ['Ends'], ['']], d.silences.map(s => h('tr', {},
     h('td', { class: 'full' }, askedFor(s), h('p', { class: 'why' }, `${s.reply} (rule ${s.rule})`)), h('td', { 'data-head': 'Ends' }, `in ${span(s.until_ms - Date.now())}`),
-    h('td', { class: 'short' }, h('button', { type: 'button', onclick: () => forget(s) }, 'Clear'))))), said);
+    h('td', { class: 'short' }, may('operator') && h('button', { type: 'button', onclick: () => forget(s) }, 'Clear'))))), said);
   return [h('h3', {}, 'Active back-offs'), form];
 }
 
-export function showStop(s) {
-  if (s.limits) { open(stopText(s), limitFacts(s), limitForm(s, null, () => $('drawer').close())); return; }
-  const { form, said } = stopForm(s, null, () => $('drawer').close());
-  form.append(said);
-  open(stopText(s), facts([['Slowed to', s.rate], ['Except', s.except], ['Ends', stopEnds(s)], ['Since', moment(s.since_ms)], ['By', s.by], ['Reason', s.reason]]), form);
+function showStop(s) {
+  if (s.limits) open(stopText(s), limitFacts(s), limitForm(s, null, () => $('drawer').close()));
+  else showSuspension(s);
 }
 
-export function suspensionForm(named, ...fields) {
-  const { form, said } = stopForm(null, named, () => $('drawer').close(), ...fields);
-  form.append(said);
-  return form;
-}
-
-export function askStop() {
-  const scopes = [['tenant', 'Tenant'], ['source', 'Source'], ['provider', 'Provider'], ['destination', 'Destination']];
-  const form = suspensionForm(f => ({ [f.get('scope')]: f.get('name').trim() }),
-    h('label', {}, 'Scope', h('select', { name: 'scope' }, scopes.map(([v, t]) => h('option', { value: v }, t)))),
-    h('label', { class: 'wide' }, 'Name', h('input', { name: 'name', required: true, maxlength: 255, autocomplete: 'off', spellcheck: 'false' })));
-  open('Suspend', h('p', {}, 'Mail is accepted and queued, but not sent until the suspension ends. If you suspend a source, the other sources in its pool send its mail.'), form);
-}
-
+/* list: or the error that came in its place. */
 export function drawStops(list, box, panel) {
+  if (list instanceof Error) { box.replaceChildren(h('p', { class: 'empty' }, `Unknown: ${list.message}`)); panel.hidden = false; return; }
   const rows = list.map(s => h('tr', {},
     h('td', { class: 'full' }, h('button', { class: 'link', type: 'button', 'data-dest': `${s.scope} ${stopName(s)}${ofTenant(s)}`, onclick: () => showStop(s) }, stopText(s)), s.rate && ` (slowed to ${s.rate})`, h('p', { class: 'why' }, s.limits ? `${limitText(s)}: ${s.reason}` : s.reason)),
     h('td', { 'data-head': 'Ends' }, stopEnds(s)), h('td', { 'data-head': 'By' }, s.by)));
@@ -144,11 +95,11 @@ export async function showDestination(name) {
   const replies = (d.replies || []).slice(0, 10);
   const kind = { delivered: 'ok', temp: 'late', perm: 'bad' };
   const wait = await askWait({ destination: d.destination });
-  open(name, wait.messages ? waitView(wait) : h('p', { class: 'fact' }, d.why),
+  open(name, gap(d) && h('p', { class: 'trouble' }, `${gap(d)}, so more mail may be waiting.`), wait.messages ? waitView(wait) : h('p', { class: 'fact' }, d.why),
     facts([['Waiting', `${number(d.ready)} ready, ${number(d.scheduled)} later${d.suspended ? `, ${number(d.suspended)} suspended` : ''}`], ['In delivery', number(d.inflight + d.held)],
       ['Connections', d.limit || d.allowed ? `${d.connections} of ${d.limit || d.allowed}` : 'none yet'], ['Next attempt', d.next_due_ms && d.next_due_ms > Date.now() ? `in ${span(d.next_due_ms - Date.now())}` : ''],
       ...paceFacts(d), ['State', stateTag(d)], d.suspended_until_ms && ['Ends', `${moment(d.suspended_until_ms)}, in ${span(d.suspended_until_ms - Date.now())}`]]),
-    suspendForm(d),
+    destinationForms(d),
     silencesOf(d),
     (d.pauses || []).map(p => h('p', { class: 'why' }, `Paused: ${p.text}; next probe in ${span(p.next_probe_ms - Date.now())}`)),
     limitsOf(d),

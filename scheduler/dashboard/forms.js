@@ -37,7 +37,17 @@ function blame(form, e) {
   input.setAttribute('aria-describedby', id);
   input.closest('details')?.setAttribute('open', '');
   input.focus();
-  return 'Nothing was changed.';
+  return e.summary ?? 'Nothing was changed.';
+}
+
+/* The tick holds for the names as they were typed. */
+function offerNewName(form, e) {
+  const text = `Nothing was changed: ${e.message}`;
+  if (form.elements.new_name) return text;
+  const box = check('The name is right: use it anyway', 'new_name', false);
+  form.querySelector('.buttons').before(box);
+  form.addEventListener('input', ({ target }) => ['new_name', 'reason', 'for'].includes(target.name) || box.remove());
+  return text;
 }
 
 /* work(value, button) gets a function from a field's name to its value, and the value of the button that was
@@ -46,6 +56,7 @@ export function form(work, ...content) {
   const said = h('p', { class: 'said', role: 'status' });
   const value = name => {
     const input = f.elements.namedItem(name);
+    if (!input) return undefined;
     return input.type === 'checkbox' ? input.checked : input.value.trim() || null;
   };
   const f = h(
@@ -61,7 +72,7 @@ export function form(work, ...content) {
         await attempt(f, said, () =>
           work(value, event.submitter?.value).then(
             text => text || '',
-            e => blame(f, e),
+            e => (e.code === 'unknown_name' ? offerNewName(f, e) : blame(f, e)),
           ),
         );
         if (f.isConnected && !f.contains(document.activeElement)) focused.focus();

@@ -1,23 +1,24 @@
 /* All mail to one address in one list, and the suppressions that stop more. */
-import { call, h, moment, table } from './base.js';
+import { call, gap, h, mayOrOwns, moment, table } from './base.js';
 import { allPages } from './csv.js';
 import { query, tag } from './objects.js';
 import { askRemoval } from './suppressions.js';
 
 const PAGE = 50;
 const OWN_FILTERS = ['outcome', 'first', 'last'];
-const second = (day, time) => day && String(Math.round(new Date(`${day}T${time}`) / 1000));
+const MAIL_FILTERS = ['recipient', 'domain', 'tenant', 'outcome'];
+const second = (day, time) => day && String(Math.round(new Date(`${day}T${time}Z`) / 1000));
 
 const suppression = s =>
   h(
     'p',
     { class: 'trouble' },
     h('b', {}, `Suppressed: ${s.cause}`),
-    `, from the ${s.origin}, since ${moment(s.since_ms)}, ` +
+    `, from the ${s.origin}, since ${moment(s.since_ms)}${s.until_ms ? `, until ${moment(s.until_ms)}` : ''}, ` +
       `for ${s.tenant || 'all tenants'}${s.list ? `, list ${s.list}` : ''}. ${s.reason} `,
-    s.removable
+    s.removable && mayOrOwns('operator')
       ? h('button', { type: 'button', 'data-dest': `lift ${s.cause}`, onclick: () => askRemoval(s) }, 'Lift…')
-      : 'Only the operator can lift it.',
+      : 'Only an operator can lift it.',
   );
 
 const row = (m, idCell) =>
@@ -26,10 +27,20 @@ const row = (m, idCell) =>
     {},
     h('td', { 'data-head': 'Time' }, moment(m.at_ms)),
     h('td', { 'data-head': 'Tenant' }, m.tenant || '–'),
-    h('td', { class: 'full' }, m.subject, h('p', { class: 'why' }, `from ${m.sender || '<>'}`)),
+    h('td', { class: 'full' }, m.subject, h('p', { class: 'why' }, `${m.sender || '<>'} → ${m.recipient}`)),
     h('td', { class: 'full' }, tag(m.outcome), h('p', { class: 'why' }, m.detail)),
-    m.id ? idCell(m.id) : h('td', { class: 'full' }, 'not accepted'),
+    m.id ? idCell(m.id, m.recipient) : h('td', { class: 'full' }, 'not accepted'),
   );
+
+function whyNotSearchable(asked, days) {
+  const wrong = days.find(day => day && new Date(day).toJSON()?.slice(0, 10) !== day);
+  if (wrong) return `${wrong} is not a date.`;
+  if (days.every(Boolean) && days[0] > days[1]) return 'The first day is after the last day.';
+  const others = Object.keys(asked).filter(name => asked[name] && !MAIL_FILTERS.includes(name));
+  const lead = 'A search by outcome or day';
+  if (!asked.recipient && !asked.domain) return `${lead} needs a recipient or a recipient domain.`;
+  return others.length ? `${lead} cannot also use: ${others.join(', ').replace('_id', '-ID')}.` : '';
+}
 
 /* The last page, with the rows of all so far. null: this is a search of the queue. */
 export async function findMail(params, before) {
@@ -40,6 +51,8 @@ export async function findMail(params, before) {
     (!/.@./.test(asked.recipient) || Object.keys(asked).some(name => !['recipient', 'tenant'].includes(name)))
   )
     return null;
+  const failed = whyNotSearchable(asked, [first, last]);
+  if (failed) return { mail: [], failed };
   const period = { from: second(first, '00:00'), to: second(last, '23:59:59.999') };
   const path = `/api/v2/mail?${query({ ...asked, ...period, cursor: before?.next, limit: PAGE })}`;
   const page = await call(path).catch(e => ({ mail: [], failed: e.message }));
@@ -56,6 +69,6 @@ export function mailList(page, idCell) {
     page.suppressions.map(suppression),
     rows.length
       ? table('cards', [['Time'], ['Tenant'], ['Subject'], ['Outcome'], ['Message']], rows, page.whole)
-      : h('p', { class: 'empty' }, 'No mail matches.'),
+      : h('p', { class: 'empty' }, gap(page) ? `Unknown. ${gap(page)}.` : 'No mail matches.'),
   );
 }

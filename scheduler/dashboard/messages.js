@@ -1,8 +1,10 @@
 /* Messages: found, shown with all that has happened to them, acted on; events as they come. */
-import { $, ago, attempt, bytes, call, clock, facts, h, moment, open, plural, replaceTable, span, state, table } from './base.js';
+import { messageActions, searchActions } from './actions.js';
+import { $, ago, bytes, call, clock, facts, gap, h, moment, open, plural, replaceTable, span, state, table } from './base.js';
 import { allPages, csvButton } from './csv.js';
-import { bulkForm } from './bulk.js';
 import { findMail, mailList } from './mail.js';
+import { foundIn, recipientFact, recipientTable, sameAddress, withoutReplies } from './recipients.js';
+import { whyUnknown } from './search.js';
 import { askWait, waitView } from './wait.js';
 const whom = e => e.recipient_count > 1 ? `${e.recipients[0] || 'a recipient'} and ${e.recipient_count - 1} more` : e.recipients && e.recipients[0] || plural(e.recipient_count || 0, 'recipient');
 const remote = e => e.remote ? ` (${e.remote})` : '';
@@ -20,15 +22,17 @@ function tell(e) {
     sent: () => ['', 'Attempt', `number ${e.attempt}${e.domain ? ` for ${e.domain}` : ''}, by ${e.node || 'a deliverer'}`],
     reported: () => ['late', 'Sender notified', `by message ${e.report}`],
     act: () => ['in', { retry: 'Retry', hold: 'Held', release: 'Released', delete: 'Deleted', bounce: 'Bounced', redirect: 'Redirected', requeue: 'Requeued' }[e.act], `by ${e.by}${e.reason ? `: ${e.reason}` : ''}`],
-    gone: () => [{ delivered: 'ok', deleted: '' }[e.how] ?? 'bad', 'Done', `${e.how}; removed from the queue`],
+    gone: () => [{ delivered: 'ok', deleted: '', suppressed: '' }[e.how] ?? 'bad', 'Done', `${e.how}; removed from the queue`],
     reply: () => ({
       delivered: ['ok', 'Delivered', `to ${whom(e)}: ${answer}${remote(e)}`],
       temp: ['late', 'Deferred', `${whom(e)}: ${answer}${remote(e)}${e.next_ms > e.at_ms ? `; retry after ${span(e.next_ms - e.at_ms)}` : ''}`],
       perm: ['bad', 'Bounced', `${whom(e)}: ${answer}${remote(e)}`],
+      suppressed: ['', 'Suppressed', `${whom(e)}: ${answer}`],
+      deleted: ['', 'Deleted', `${whom(e)}: ${answer}`],
       expired: ['bad', 'Expired', `${whom(e)}: ${answer}${remote(e)}`],
     }[e.outcome] || ['late', 'Interrupted', `${whom(e)}: ${answer}${remote(e)}`]),
   };
-  const [kind, word] = LOGGED[e.event] || ['', e.event];
+  const [kind, word] = e.event === 'deleted' && e.cause ? ['', 'Suppressed'] : LOGGED[e.event] || ['', e.event];
   return (kinds[e.event] || (() => [kind, word, e.recipients ? `${whom(e)}${e.text || e.reason ? `: ${e.text || e.reason}` : ''}${remote(e)}` : '']))();
 }
 
@@ -47,30 +51,15 @@ function forgotten(logged, remembered) {
   const outcomes = { deferred: 'temp', delivered: 'delivered', bounced: 'perm', expired: 'expired' };
   const acts = { accepted: ['redirect', 'requeue'], held: ['hold'], released: ['release'], bounced: ['bounce'], deleted: ['delete', 'redirect', 'requeue'] };
   const known = e => remembered.some(m => e.event === 'accepted' && m.event === 'received'
-    || Math.abs(m.at_ms - e.at_ms) <= 1000 && (m.outcome && m.outcome === outcomes[e.event] || acts[e.event]?.includes(m.act)));
+    || Math.abs(m.at_ms - e.at_ms) <= 1000 && (m.outcome && m.outcome === (e.event === 'deleted' ? e.cause ? 'suppressed' : 'deleted' : outcomes[e.event]) || acts[e.event]?.includes(m.act)));
   const same = new Map();
   for (const e of logged.filter(e => !known(e)).reverse()) {
     const key = JSON.stringify([e.at_ms, e.event, e.reply, e.reason]), outcome = outcomes[e.event];
-    if (!same.has(key)) same.set(key, { ...e, event: outcome ? 'reply' : e.event === 'accepted' ? 'received' : e.event, outcome, text: e.reply, client_address: e.client, recipients: [e.recipient], recipient_count: 0 });
+    if (!same.has(key)) same.set(key, { ...e, event: outcome ? 'reply' : e.event === 'accepted' ? 'received' : e.event, outcome, text: e.reply, client_address: e.client, recipients: [], recipient_count: 0 });
+    same.get(key).recipients.push(e.recipient);
     same.get(key).recipient_count++;
   }
   return [...same.values()];
-}
-
-function messageForm(id, m) {
-  const said = h('p', { class: 'said', role: 'status' });
-  const button = (action, text, kind) => h('button', { type: 'submit', value: action, class: kind || null, formnovalidate: action !== 'delete' }, text);
-  const form = h('form', { class: 'act', onsubmit: e => {
-    e.preventDefault();
-    const action = e.submitter ? e.submitter.value : 'retry';
-    attempt(form, said, async () => {
-      const { changed } = await call('/api/v2/actions', { action, ids: [id], reason: new FormData(form).get('reason') });
-      setTimeout(() => showMessage(id), 400);
-      return changed > 0 ? 'Done.' : 'Nothing was changed: the message is now in another state.';
-    });
-  } }, h('label', { class: 'wide' }, 'Reason', h('input', { name: 'reason', required: true, maxlength: 200 })),
-  m.state === 'held' ? !state.tenantOnly && button('release', 'Release', 'main') : [button('retry', 'Retry now', 'main'), !state.tenantOnly && button('hold', 'Hold')], button('delete', 'Delete', 'danger'), said);
-  return form;
 }
 
 /* Says how much of the log has been searched, so that "none" is never said of the rest. */
@@ -83,35 +72,51 @@ function coverage(log, further) {
 
 /* What became of a message that has left the queue: the latest event of each final kind. */
 function outcome(events) {
-  const final = ['Complaint', 'Bounced later', 'Bounced', 'Expired', 'Deleted', 'Delivered'], told = events.map(tell);
+  const final = ['Complaint', 'Bounced later', 'Bounced', 'Expired', 'Suppressed', 'Deleted', 'Delivered'], told = events.map(tell);
   const ends = final.map(word => told.findLast(t => t[1] === word)).filter(Boolean);
-  return ends.map(([, word, text]) => `${word} ${text}`).join('; ') || 'Finished; the outcome is no longer recorded.';
+  return ends.map(([, word, text]) => `${word} ${text}`).join('; ');
 }
 
+/* The events that concern this recipient. A reply to several may quote another's address, so the log's own line comes first. */
+function eventsOf(recipient, events, logged) {
+  const own = forgotten(logged.filter(e => sameAddress(e.recipient ?? '', recipient)), []);
+  const named = events.filter(e => e.recipients?.some(r => sameAddress(r ?? '', recipient))).map(e => ({ ...e, recipients: [recipient], recipient_count: 1 }));
+  return [own, named, events.filter(e => e.act)].find(outcome) ?? [];
+}
 
-export async function showMessage(id, logged = [], cursor = '') {
-  let trace, m = null;
+async function waitHeading(m, recipient) {
+  const own = recipient && m.recipients.length > 1 && m.recipients.find(r => sameAddress(r.address, recipient));
+  if (own && own.status !== 'pending') return [recipientFact(m, own)];
+  const wait = await askWait({ id: m.id });
+  return [own && recipientFact(m, own), waitView(withoutReplies(wait, m), 'Expected')];
+}
+
+/* recipient: the one that the list was about, if any. */
+export async function showMessage(id, recipient = '', logged = [], cursor = '') {
+  let trace, m = null, unknown = '';
   try { trace = await call(`/api/v2/messages/${encodeURIComponent(id)}/trace`); } catch (e) { open(id, h('p', {}, e.message)); return; }
   const log = await readLog(`id=${encodeURIComponent(id)}`, cursor, logged, () => false).catch(() => ({}));
   const remembered = trace.events;
   const events = [...forgotten(logged, remembered), ...remembered].sort((a, b) => a.at_ms - b.at_ms);
-  if (trace.leads && !events.some(e => e.event === 'gone'))
-    m = await call(`/api/v2/messages/${encodeURIComponent(id)}`).catch(() => null);
+  if (!events.some(e => e.event === 'gone'))
+    m = await call(`/api/v2/messages/${encodeURIComponent(id)}`).catch(e => { if (e.status !== 404) unknown = e.message; });
   const whole = events.some(e => e.event === 'received'), first = events[0];
-  open(id, m ? waitView(await askWait({ id }), 'Expected') : h('p', { class: 'fact' }, events.length ? outcome(events) : log.next ? 'Not in the queue.' : 'There is no record of this message.'),
-    m && facts([['From', m.sender || '<> (a bounce)'], ['To', m.recipients.map(r => r.address).slice(0, 20).join(', ')], ['Size', bytes(m.size)], ['Received', `${moment(m.arrival_ms)}, ${ago(m.arrival_ms)}`], ['Expires', `in ${span(m.expiry_ms - Date.now())}`], ['Metadata', JSON.stringify(m.metadata)], ['Tags', m.tags?.join(', ')], ['In quarantine', m.quarantine], ['On hold', m.hold]]),
-    m && messageForm(id, m),
+  const ended = () => events.length ? outcome(recipient ? eventsOf(recipient, events, logged) : events) || 'Finished; the outcome is no longer recorded.'
+    : log.next ? 'Not in the queue.' : 'There is no record of this message.';
+  open(id, m ? await waitHeading(m, recipient) : h('p', { class: 'fact' }, unknown ? `It is unknown whether this message is still queued: ${unknown}` : ended()),
+    m && facts([['From', m.sender || '<> (a bounce)'], ['Size', bytes(m.size)], ['Received', `${moment(m.arrival_ms)}, ${ago(m.arrival_ms)}`], ['Expires', m.state === 'held' ? 'not while on hold' : `in ${span(m.expiry_ms - Date.now())}`], ['Metadata', JSON.stringify(m.metadata)], ['Tags', m.tags?.join(', ')], ['In quarantine', m.quarantine], ['On hold', m.hold]]),
+    m && [messageActions(m, () => showMessage(id, recipient)), recipientTable(m)],
     events.length ? h('h3', {}, 'History') : null,
     events.length ? h('ol', { class: 'line' }, events.map(e => {
       const [kind, word, text] = tell(e);
       return h('li', { class: kind || null }, h('b', {}, word), h('time', {}, `${moment(e.at_ms)}  +${((e.at_ms - first.at_ms) / 1000).toFixed(e.at_ms - first.at_ms < 10000 ? 3 : 0)} s`), h('p', {}, text));
     })) : null,
-    log.next || log.behind || log.on && !whole ? coverage(log, () => showMessage(id, logged, log.next)) : null,
+    log.next || log.behind || log.on && !whole ? coverage(log, () => showMessage(id, recipient, logged, log.next)) : null,
     whole || log.on ? null : h('p', { class: 'why' }, `Earlier events are not available: the schedulers' history begins at ${moment(trace.since_ms)} (admin.history).`));
 }
 
 /* Of the latest events of a message's recipients, the last one here is its state; one that is not here means that it still waits. */
-const FATES = ['delivered', 'deleted', 'expired', 'bounced', 'bounced_later', 'complained'];
+const FATES = ['delivered', 'deleted', 'suppressed', 'expired', 'bounced', 'bounced_later', 'complained'];
 
 /* events: newest first. */
 function fold(events) {
@@ -120,7 +125,8 @@ function fold(events) {
     if (/^(refused|replied|unsubscribed|(un)?suppressed|(domain|guard|tenant)_.*)$/.test(e.event) || seen.has(`${e.id} ${e.place}`)) continue;
     seen.add(`${e.id} ${e.place}`);
     if (!rows.has(e.id)) rows.set(e.id, { id: e.id, sender: e.sender, at_ms: e.received_ms, recipient_count: 0, rank: -1 });
-    const m = rows.get(e.id), rank = FATES.includes(e.event) ? FATES.indexOf(e.event) : FATES.length;
+    const fate = e.event === 'deleted' && e.cause ? 'suppressed' : e.event;
+    const m = rows.get(e.id), rank = FATES.includes(fate) ? FATES.indexOf(fate) : FATES.length;
     m.recipient_count++;
     if (rank >= m.rank) Object.assign(m, { rank, recipients: [e.recipient], state: FATES[rank] || 'queued', reply: `${e.reply || e.reason || (e.code ? `${e.code} ${e.enhanced || ''}` : '')}${remote(e)}` });
   }
@@ -140,17 +146,17 @@ async function gone(params, before = { events: [], log: { next: '' }, most: 0 })
   /* The listing of the queue cannot look for a Message-ID, so waiting mail is shown here then. */
   const isShown = m => m.state && (m.state !== 'queued' || params.get('message_id'));
   const list = [...rows.values()].filter(isShown).sort((a, b) => b.at_ms - a.at_ms);
-  const whole = log.on ? async () => fold(await allPages(`/api/v2/log/search?${query}&limit=1000`, 'events')()).filter(isShown)
-    : async () => (await allPages(`/api/v2/history?${query}&limit=1000&all=1`, 'messages')()).filter(isShown);
+  const whole = log.on ? allPages(`/api/v2/log/search?${query}&limit=1000`, 'events', all => fold(all).filter(isShown))
+    : allPages(`/api/v2/history?${query}&limit=1000&all=1`, 'messages', all => all.filter(isShown));
   return { list: log.on ? list : list.slice(0, 50), log, whole, events, most };
 }
 
-export const idCell = id => h('td', { class: 'full' }, h('button', { class: 'link id', type: 'button', 'data-dest': id, onclick: () => showMessage(id) }, id));
+export const idCell = (id, recipient) => h('td', { class: 'full' }, h('button', { class: 'link id', type: 'button', 'data-dest': id, onclick: () => showMessage(id, recipient) }, id));
 
 function goneTable({ list, whole }) {
-  return [h('h3', {}, list.some(m => m.state === 'queued') ? 'Found' : 'No longer in the queue'), table('cards', [['Message'], ['From, to'], ['Result'], ['Received', 'n']], list.map(m => h('tr', {},
+  return [h('h3', {}, list.some(m => ['queued', 'unknown'].includes(m.state)) ? 'Found' : 'No longer in the queue'), table('cards', [['Message'], ['From, to'], ['Result'], ['Received', 'n']], list.map(m => h('tr', {},
     idCell(m.id), h('td', { class: 'full' }, `${m.sender || '<>'} → ${m.recipients[0] || ''}${m.recipient_count > 1 ? ` and ${m.recipient_count - 1} more` : ''}`, h('p', { class: 'why' }, m.reply)),
-    h('td', { 'data-head': 'Result' }, h('span', { class: `tag ${{ delivered: 'ok', deleted: '', queued: 'late' }[m.state] ?? 'bad'}` }, m.state.replace('_', ' '))),
+    h('td', { 'data-head': 'Result' }, h('span', { class: `tag ${{ delivered: 'ok', deleted: '', suppressed: '', queued: 'late', unknown: 'late' }[m.state] ?? 'bad'}` }, m.state.replace('_', ' '))),
     h('td', { class: 'n short', 'data-head': 'Received' }, moment(m.at_ms)))), whole)];
 }
 
@@ -158,6 +164,7 @@ async function search(params, before) {
   const query = new URLSearchParams([...params].filter(([, v]) => v !== '')), box = $('found');
   query.set('limit', 100);
   const [page, found] = await Promise.all([params.get('message_id') ? { messages: [] } : call(`/api/v2/messages?${query}`), gone(params, before)]);
+  const misspelt = page.messages.length || found.list.length ? '' : await whyUnknown(Object.fromEntries(params));
   if (params.toString() !== shown) return;
   const left = found.list, log = found.log;
   const searched = log.failed ? h('p', { class: 'why' }, `The event log could not be searched: ${log.failed}`)
@@ -165,19 +172,21 @@ async function search(params, before) {
   const list = page.messages.sort((a, b) => a.arrival_ms - b.arrival_ms);
   query.set('limit', 1000);
   if (list.length === 0) {
-    const why = page.next ? 'No match in the first part of the queue. To search all of it: postrider queue list'
+    const why = gap(page) ? `It is unknown whether such mail is queued. ${gap(page)}.` : misspelt ? misspelt : page.next ? 'No match in the first part of the queue. To search all of it: postrider queue list'
       : ![...params].some(([, v]) => v) ? 'The queue is empty.'
       : left.length || searched && (log.next || log.failed || log.behind) ? (params.get('message_id') ? '' : 'No message in the queue matches.')
         : log.on ? 'No message matches, in the queue or in the event log.' : 'No message matches, in the queue or among those that left it recently. admin.history sets how much history is kept.';
     replaceTable(box, h('div', {}, why ? h('p', { class: 'empty' }, why) : null, left.length ? goneTable(found) : null, searched));
     return;
   }
-  replaceTable(box, h('div', {}, table('cards three', [['Message'], ['From, to'], ['State'], ['Attempts', 'n'], ['Age', 'n']], list.map(m => h('tr', {},
-    idCell(m.id),
-    h('td', { class: 'full' }, `${m.sender || '<>'} → ${m.recipients[0] ? m.recipients[0].address : ''}${m.recipients.length > 1 ? ` and ${m.recipients.length - 1} more` : ''}`, h('p', { class: 'why' }, m.recipients[0] ? m.recipients[0].diagnostic : '')),
-    h('td', { 'data-head': 'State' }, h('span', { class: `tag ${{ held: 'in', scheduled: 'late', inflight: 'ok' }[m.state] || ''}` }, m.state)),
-    h('td', { class: 'n', 'data-head': 'Attempts' }, m.attempts), h('td', { class: 'n short', 'data-head': 'Age' }, span(Date.now() - m.arrival_ms)))), allPages(`/api/v2/messages?${query}`, 'messages')),
-  page.next ? h('p', { class: 'why' }, 'There are more messages. Narrow the search to see others.') : '', bulkForm(params), left.length ? goneTable(found) : null, searched));
+  const ofRecipients = ['recipient', 'domain', 'destination'].some(name => params.get(name));
+  const row = (m, r) => h('tr', {},
+    idCell(m.id, ofRecipients && r?.address),
+    h('td', { class: 'full' }, `${m.sender || '<>'} → ${r?.address ?? ''}${m.recipients.length > 1 ? ` and ${m.recipients.length - 1} more` : ''}`, h('p', { class: 'why' }, r?.diagnostic)),
+    h('td', { 'data-head': 'State' }, h('span', { class: `tag ${{ held: 'in', scheduled: 'late', inflight: 'ok' }[r?.held ? 'held' : m.state] || ''}` }, r?.held ? 'held' : m.state)),
+    h('td', { class: 'n', 'data-head': 'Attempts' }, m.attempts), h('td', { class: 'n short', 'data-head': 'Age' }, span(Date.now() - m.arrival_ms)));
+  replaceTable(box, h('div', {}, table('cards three', [['Message'], ['From, to'], ['State'], ['Attempts', 'n'], ['Age', 'n']], list.map(m => row(m, foundIn(m))), allPages(`/api/v2/messages?${query}`, 'messages')),
+  page.next ? h('p', { class: 'why' }, 'There are more messages. Narrow the search to see others.') : '', searchActions(params), left.length ? goneTable(found) : null, searched));
 }
 
 async function searchMail(params, before) {
@@ -186,7 +195,7 @@ async function searchMail(params, before) {
   if (!page) return search(params);
   const searched = page.on && coverage(page, () => searchMail(params, page));
   const mayBeQueued = page.next || page.mail.some(m => ['queued', 'held'].includes(m.outcome));
-  replaceTable($('found'), h('div', {}, mailList(page, idCell), mayBeQueued ? bulkForm(params) : null, searched));
+  replaceTable($('found'), h('div', {}, mailList(page, idCell), mayBeQueued ? searchActions(params) : null, searched));
 }
 
 
@@ -207,7 +216,11 @@ export function messages(params) {
   fields.destination.parentElement.hidden = !fields.destination.value;
   fields.tenant.parentElement.hidden = state.tenantOnly;
   shown = asked;
-  return searchMail(params);
+  /* What was found before must not pass for the answer. */
+  return searchMail(params).catch(e => {
+    if (asked === shown) $('found').replaceChildren(h('p', { class: 'empty' }, `The search failed: ${e.message}`));
+    if (e.status !== 400) throw e;
+  });
 }
 
 export async function events() {

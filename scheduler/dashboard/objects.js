@@ -1,6 +1,6 @@
 /* A tenant's sending domains, credentials, webhooks and templates in the drawer. */
 import { tick } from './app.js';
-import { $, ago, call, facts, h, moment, number, open, span, state } from './base.js';
+import { $, ago, call, facts, h, may, mayOrOwns, moment, number, show, span, state } from './base.js';
 import { buttons, check, choice, copyable, field, form, group } from './forms.js';
 
 export const CLASSES = ['transactional', 'normal', 'bulk'];
@@ -20,6 +20,13 @@ const TONES = {
   no_event_log: 'bad',
   delivered: 'ok',
   queued: 'late',
+  deferred: 'late',
+  held: 'in',
+  scheduled: 'in',
+  sending: 'ok',
+  unknown: 'late',
+  cancelled: 'bad',
+  failed: 'bad',
   transactional_only: 'late',
   near_a_limit: 'late',
   blocked: 'bad',
@@ -62,12 +69,6 @@ export async function change(method, path, body) {
   return answer;
 }
 
-/* What had the focus has just been replaced. */
-export function show(title, ...content) {
-  open(title, ...content);
-  $('drawer-title').focus();
-}
-
 /* Asks for the object again, so that an edit begins from its present revision. */
 export const drawer = (kinds, draw) => (name, tenant) =>
   call(pathOf(kinds, name) + whose(kinds, tenant))
@@ -84,6 +85,7 @@ export const careful = (title, warning, work, ...fields) =>
   );
 
 const deletion = (kinds, o, title, warning) =>
+  mayOrOwns('operator') &&
   careful(title, warning, async () => {
     await change('DELETE', pathOf(kinds, nameOf(o)) + whose(kinds, o.tenant));
     $('drawer').close();
@@ -161,10 +163,10 @@ function drawDomain(d, news) {
     ...(d.read_only
       ? []
       : [
-          act,
+          mayOrOwns('operator') && act,
           h('h3', {}, 'DNS records'),
           records(d),
-          !state.tenantOnly && !d.claim && moving(d),
+          may('operator') && !d.claim && moving(d),
           deletion(
             'domains',
             d,
@@ -239,7 +241,7 @@ export const showCredential = drawer('credentials', c => {
     ...(c.read_only
       ? []
       : [
-          !state.tenantOnly &&
+          may('admin') &&
             form(
               async value => {
                 await patch({ ...credentialBody(value), ...rightBody(c, value) });
@@ -249,9 +251,10 @@ export const showCredential = drawer('credentials', c => {
               rightFields(c),
               buttons(['Save', 'main']),
             ),
-          careful('Replace the secret', 'The current secret stops working at once.', async () =>
-            showSecret(title, credentialSecret(await patch({ new_secret: true }))),
-          ),
+          mayOrOwns('admin') &&
+            careful('Replace the secret', 'The current secret stops working at once.', async () =>
+              showSecret(title, credentialSecret(await patch({ new_secret: true }))),
+            ),
           deletion(
             'credentials',
             c,
@@ -326,31 +329,39 @@ export const showWebhook = drawer('webhooks', async w => {
             s.set_aside && ['Refused events', number(s.set_aside)],
             w.public_key && ['Public key', copyable(w.public_key, 'the public key')],
           ]),
-          s.set_aside
+          s.set_aside && mayOrOwns('operator')
             ? careful('Send refused events again', 'Those that are refused again stay set aside.', async () => {
                 await patch({ resend: true });
                 $('drawer').close();
               })
             : [],
-          form(
-            async value => {
-              await patch({
-                ...webhookBody(value),
-                paused: value('paused'),
-                ...(w.has_previous_secret && !value('previous_secret') && { previous_secret: null }),
-              });
-              $('drawer').close();
-            },
-            webhookFields(w),
-            check('Paused: events wait', 'paused', w.paused),
-            w.has_previous_secret ? check('Also sign with the previous secret', 'previous_secret', true) : [],
-            buttons(['Save', 'main']),
-          ),
-          careful(
-            'Replace the secret',
-            'Requests are then signed with both secrets, until you turn the previous one off here.',
-            async () => showSecret(title, webhookSecret(await patch({ new_secret: true }))),
-          ),
+          !mayOrOwns('operator') &&
+            facts([
+              ['URL', w.url],
+              ['Event types', w.kinds.join(', ') || 'all'],
+              ['Format', w.format],
+            ]),
+          mayOrOwns('operator') &&
+            form(
+              async value => {
+                await patch({
+                  ...webhookBody(value),
+                  paused: value('paused'),
+                  ...(w.has_previous_secret && !value('previous_secret') && { previous_secret: null }),
+                });
+                $('drawer').close();
+              },
+              webhookFields(w),
+              check('Paused: events wait', 'paused', w.paused),
+              w.has_previous_secret ? check('Also sign with the previous secret', 'previous_secret', true) : [],
+              buttons(['Save', 'main']),
+            ),
+          mayOrOwns('operator') &&
+            careful(
+              'Replace the secret',
+              'Requests are then signed with both secrets, until you turn the previous one off here.',
+              async () => showSecret(title, webhookSecret(await patch({ new_secret: true }))),
+            ),
           deletion('webhooks', w, 'Delete the webhook', 'Pending events will not be sent.'),
         ]),
   );

@@ -1,6 +1,6 @@
 /* The first page: figures, what goes in and out, destinations. */
 import { tick } from './app.js';
-import { $, amount, bytes, call, clock, h, mini, moment, number, plural, rate, replaceTable, span, state, table } from './base.js';
+import { $, amount, bytes, call, clock, gap, h, mini, moment, number, plural, rate, Refused, replaceTable, span, state, table } from './base.js';
 import { allPages } from './csv.js';
 import { colour } from './deliverability/charts.js';
 import { drawStops, showDestination } from './destination.js';
@@ -20,17 +20,24 @@ function drawProblems(list) {
   $('problems').hidden = rows.length === 0;
 }
 
-function drawStrip({ health: { reason: trouble }, queue, commit_us }, rates) {
+/* A sum that lacks some shards is a lower bound. */
+const atLeast = (n, text, unit) => n > 0 ? [`≥ ${text}`, unit] : ['Unknown'];
+const exactly = (n, text, unit) => [text, unit];
+
+function drawStrip(status, flow) {
+  const { health: { reason: trouble }, queue, commit_us } = status, { rates } = flow;
   const tried = rates.delivered + rates.deferred + rates.failed;
   const part = key => tried > 0 ? rate(100 * rates[key] / tried) : '0';
   const safe = commit_us / 1000, due = queue.due_ms, going = queue.ready + queue.inflight, held = queue.held;
+  const lack = gap(status), queued = lack ? atLeast : exactly;
+  const flowing = flow.incomplete?.includes(flow.samples.length - 1) ? atLeast : exactly;
   $('strip').replaceChildren(
     tile('Health', [trouble ? 'Degraded' : 'Good'], trouble || `${plural(state.nodes.length, 'scheduler')}, all roles up`, '#/cluster', trouble ? 'red' : 'good'),
-    tile('Accepted', [rate(rates.accepted), '/s'], safe > 0 ? `commit p99 ${amount(safe).join(' ')}` : ''),
-    tile('Delivered', [rate(rates.delivered), '/s'], `${part('failed')}% bounced`),
+    tile('Accepted', flowing(rates.accepted, rate(rates.accepted), '/s'), safe > 0 ? `commit p99 ${amount(safe).join(' ')}` : ''),
+    tile('Delivered', flowing(rates.delivered, rate(rates.delivered), '/s'), `${part('failed')}% bounced`),
     tile('Deferred', [part('deferred'), '%'], 'of delivery attempts', '#/events'),
-    tile('In the queue', [number(queue.messages)], `${bytes(queue.bytes)}${held > 0 ? `, ${number(held)} held` : ''}`, '#/messages'),
-    tile('Due now', [number(going)], due >= 1000 ? `longest wait ${amount(due).join(' ')}` : 'none overdue'));
+    tile('In the queue', queued(queue.messages, number(queue.messages)), lack || `${bytes(queue.bytes)}${held > 0 ? `, ${number(held)} held` : ''}`, '#/messages'),
+    tile('Due now', queued(going, number(going)), due >= 1000 ? `longest wait ${amount(due).join(' ')}` : lack ? '' : 'none overdue'));
 }
 
 /* "Good" would be a lie: nobody has said so since. */
@@ -49,7 +56,8 @@ function bars(flow) {
     for (let k = 0; k < 4; k++) slot[k] += row[k];
     if (i % per === 0) slot[4] = row[4];
   });
-  return { out, seconds: step * per };
+  const slotOf = sample => n - 1 - Math.floor((flow.samples.length - 1 - sample) / per);
+  return { out, seconds: step * per, first: flow.samples.length ? slotOf(0) : n, incomplete: new Set(flow.incomplete?.map(slotOf).filter(i => i >= 0)) };
 }
 
 let chart, picked;
@@ -57,7 +65,7 @@ let chart, picked;
 function newChart() {
   const minutes = i => (60 - i) * state.flow.seconds / 60;
   const age = i => i === 59 ? 'now' : i % (state.flow.seconds < 60 ? 12 : 15) ? null : `${minutes(i)}${i ? '' : ' min ago'}`;
-  const fill = kind => c => colour(kind) + (picked === undefined || picked === c.dataIndex ? '' : '80');
+  const fill = kind => c => colour(state.flow.incomplete.has(c.dataIndex) ? 'calm' : kind) + (picked === undefined || picked === c.dataIndex ? '' : '80');
   return new Chart($('chart'), {
     type: 'bar',
     data: { labels: [...state.flow.out.keys()], datasets: ['in', 'ok', 'late', 'bad'].map(kind => ({ backgroundColor: fill(kind), categoryPercentage: 1 })) },
@@ -71,13 +79,14 @@ function newChart() {
 
 export function drawChart(pick) {
   if (!state.flow) return;
-  const { out, seconds } = state.flow;
+  const { out, seconds, first, incomplete } = state.flow, at = pick ?? out.length - 1;
   picked = pick;
   chart ??= newChart();
   chart.data.datasets.forEach((set, k) => { set.data = out.map(b => k ? -b[k] : b[k]); });
   chart.update();
-  const b = out[pick === undefined ? out.length - 1 : pick], when = pick === undefined || pick === out.length - 1 ? `Last ${seconds < 60 ? `${seconds} s` : 'minute'}` : `${span((out.length - 1 - pick) * seconds * 1000)} ago`;
-  $('flow-read').textContent = `${when}: ${number(b[0])} accepted, ${number(b[1])} delivered, ${number(b[2])} deferred, ${number(b[3])} bounced, ${number(b[4])} in the queue`;
+  const b = out[at], when = pick === undefined || pick === out.length - 1 ? `Last ${seconds < 60 ? `${seconds} s` : 'minute'}` : `${span((out.length - 1 - pick) * seconds * 1000)} ago`;
+  $('flow-incomplete').hidden = incomplete.size === 0;
+  $('flow-read').textContent = at < first ? `${when}: unknown` : `${when}: ${incomplete.has(at) ? 'at least ' : ''}${number(b[0])} accepted, ${number(b[1])} delivered, ${number(b[2])} deferred, ${number(b[3])} bounced, ${number(b[4])} in the queue`;
 }
 
 /* Least to most patient: within 5 min, 20 min, 3 h, longer. */
@@ -120,8 +129,13 @@ function destinationRow(d) {
 }
 
 const shown = 100;
-function drawDestinations({ destinations: list, more }) {
+function drawDestinations(answer) {
+  const { destinations: list, more } = answer;
   $('dest-note').textContent = more ? `the ${shown} busiest` : '';
+  if (list.length === 0 && gap(answer)) {
+    replaceTable($('destinations'), h('p', { class: 'empty' }, `Unknown. ${gap(answer)}.`));
+    return;
+  }
   if (list.length === 0) {
     replaceTable($('destinations'), h('div', { class: 'empty' }, h('p', {}, 'The queue is empty. Send a test message:'), h('code', {}, 'postrider send test --to you@example.com')));
     return;
@@ -148,19 +162,22 @@ async function refreshFaults() {
   $('faulty').hidden = rows.length === 0;
 }
 
+/* A refusal costs its own panel only. */
+const stopsOf = kinds => call(`/api/v2/${kinds}`).then(answer => answer[kinds], e => { if (e instanceof Refused) return e; throw e; });
+
 export async function overview() {
   const span = state.span || 'coarse';
-  const [status, flow, destinations, stops, limits] = await Promise.all([call('/api/v2/status'), call(`/api/v2/flow${span === 'fine' ? '?fine' : ''}`), call(`/api/v2/destinations?top=${shown}`), call('/api/v2/suspensions'), call('/api/v2/overrides')]);
+  const [status, flow, destinations, stops, limits] = await Promise.all([call('/api/v2/status'), call(`/api/v2/flow${span === 'fine' ? '?fine' : ''}`), call(`/api/v2/destinations?top=${shown}`), stopsOf('suspensions'), stopsOf('overrides')]);
   state.flow = bars(flow);
   /* Right after the start an hour is an empty picture. */
   if (!state.span && flow.samples.length < 30) { choose('fine'); return overview(); }
   await refreshShape();
   await refreshFaults();
   drawProblems(status.problems);
-  drawStrip(status, flow.rates);
+  drawStrip(status, flow);
   drawChart(picked);
-  drawStops(stops.suspensions, $('stops'), $('stopped'));
-  drawStops(limits.overrides, $('overrides'), $('overridden'));
+  drawStops(stops, $('stops'), $('stopped'));
+  drawStops(limits, $('overrides'), $('overridden'));
   drawDestinations(destinations);
 }
 

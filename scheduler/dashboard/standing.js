@@ -1,5 +1,5 @@
 /* How a tenant stands: its suspensions, its usage, and the back-offs that delay its mail. */
-import { bytes, call, facts, h, mini, number, plural, Refused, span, table } from './base.js';
+import { bytes, call, facts, h, mini, moment, number, plural, Refused, span, table } from './base.js';
 
 const PERIODS = { 1000: 'second', 60000: 'minute', 3600000: 'hour', 86400000: 'day' };
 const per = ms => `per ${PERIODS[ms] || span(ms)}`;
@@ -10,7 +10,6 @@ const LIMITS = {
   queue_messages: () => 'Messages in the queue',
   queue_size: () => 'Size of the queue',
 };
-const date = ms => new Date(ms).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'short' });
 
 export const suspensions = t =>
   (t.suspensions || []).map(s =>
@@ -23,7 +22,7 @@ export const suspensions = t =>
         `${s.rate ? `Slowed to ${s.rate}` : 'Suspended'} ` +
           `by the ${s.origin === 'guard' ? 'reputation guard' : 'operator'}`,
       ),
-      ` since ${date(s.since_ms)}${s.until_ms ? `, until ${date(s.until_ms)}` : ''}. ` +
+      ` since ${moment(s.since_ms)}${s.until_ms ? `, until ${moment(s.until_ms)}` : ''}. ` +
         `Mail waits in the queue${s.except ? `, except ${s.except} mail` : ''}.`,
       s.reason ? ` Reason: ${s.reason}` : null,
     ),
@@ -149,7 +148,7 @@ const backoffRow = b =>
             ? `mail from the source ${b.source}`
             : 'all mail',
     ),
-    h('td', { 'data-head': 'Until' }, date(b.to * 1000)),
+    h('td', { 'data-head': 'Until' }, moment(b.to * 1000)),
   );
 
 export const backoffPanel = tenant =>

@@ -1,73 +1,95 @@
 /* The addresses that a tenant's mail is not sent to. */
-import { $, call, h, moment, replaceTable, table } from './base.js';
+import { $, call, facts, h, mayOrOwns, moment, plural, replaceTable, show, state, table } from './base.js';
 import { allPages } from './csv.js';
 import { buttons, field, form } from './forms.js';
-import { change, query, show, tag } from './objects.js';
+import { change, query, tag } from './objects.js';
+import { whyUnknown } from './search.js';
 
 const PAGE = 50;
+const OPT_OUTS = ['unsubscribe', 'complaint'];
 let asked = {};
 const place = values => `#/suppressions?${query({ ...asked, cursor: null, ...values })}`;
+const tenantOf = s => s.tenant || 'all tenants';
+const endOf = s => (s.until_ms ? moment(s.until_ms) : 'never');
+const send = body => change('POST', '/api/v2/suppressions', body);
+const UNCONFIRMED = 'Not all shards have confirmed it yet.';
 
-async function send(action, address, more) {
-  await change('POST', '/api/v2/suppressions', {
-    action,
-    addresses: [address],
-    ...Object.fromEntries(query(more)),
-  }).catch(e => {
-    throw e.status === 400 ? Object.assign(e, { field: 'address' }) : e;
+async function lift({ address, tenant, list, cause }, reason) {
+  const { changed, left, everywhere } = await send({
+    action: 'remove',
+    exact: true,
+    addresses: [{ address, tenant, list, cause }],
+    reason,
   });
-  $('drawer').close();
+  const texts = [
+    changed ? 'This entry is lifted.' : 'Nothing was changed: this entry was already gone.',
+    left > 0 && `The address has ${plural(left, 'other suppression')}, so this mail is still stopped.`,
+    !everywhere && UNCONFIRMED,
+  ];
+  show(address, h('p', { class: 'fact', id: 'result' }, texts.filter(Boolean).join(' ')));
 }
 
 export const askRemoval = s =>
   show(
     s.address,
+    h('p', { class: 'fact' }, 'Lift this entry? Other entries of the address stay.'),
+    facts([
+      ['Tenant', tenantOf(s)],
+      ['List', s.list || 'all mail'],
+      ['Cause', s.cause],
+      ['Since', moment(s.since_ms)],
+      ['Ends', endOf(s)],
+      ['Reason', s.reason],
+    ]),
+    OPT_OUTS.includes(s.cause) &&
+      h('p', { class: 'trouble' }, 'The recipient has opted out. Lift this only if they have asked for it.'),
     form(
-      () => send('remove', s.address, { tenant: s.tenant, list: s.list, cause: s.cause }),
-      h(
-        'p',
-        { class: 'whole' },
-        'Mail will be sent to this address again, unless it has another entry. ' +
-          'Remove the entry only if its owner wants that.',
-      ),
-      buttons(['Remove', 'danger']),
+      value => lift(s, value('reason')),
+      field('Reason (optional)', 'reason', null, { wide: true, maxlength: 200 }),
+      buttons(['Lift', 'danger']),
     ),
   );
 
-function row(s) {
-  const erased = !s.address.includes('@');
+function liftButton(s) {
+  if (!s.removable || !s.address.includes('@')) return h('p', { class: 'why' }, 'Protected');
+  const label = `Lift the ${s.cause} entry of ${s.address} for ${tenantOf(s)}${s.list ? `, list ${s.list}` : ''}`;
   return h(
+    'button',
+    { type: 'button', 'data-dest': label, 'aria-label': label, onclick: () => askRemoval(s) },
+    'Lift…',
+  );
+}
+
+const row = s =>
+  h(
     'tr',
     {},
     h(
       'td',
       { class: 'full' },
-      erased ? 'An erased address' : s.address,
-      h(
-        'p',
-        { class: 'why' },
-        [!s.tenant && 'all tenants', s.list && `list ${s.list}`, s.reason].filter(Boolean).join('; '),
-      ),
+      s.address.includes('@') ? s.address : 'An erased address',
+      h('p', { class: 'why' }, [s.list && `list ${s.list}`, s.reason].filter(Boolean).join('; ')),
     ),
+    h('td', { 'data-head': 'Tenant' }, tenantOf(s)),
     h('td', { 'data-head': 'Cause' }, tag(s.cause)),
     h('td', { 'data-head': 'Since' }, moment(s.since_ms)),
-    h(
-      'td',
-      { class: 'full' },
-      s.removable && !erased
-        ? h(
-            'button',
-            {
-              type: 'button',
-              'data-dest': `remove ${s.address}`,
-              'aria-label': `Remove ${s.address}`,
-              onclick: () => askRemoval(s),
-            },
-            'Remove…',
-          )
-        : h('p', { class: 'why' }, 'Protected'),
-    ),
+    h('td', { 'data-head': 'Ends' }, endOf(s)),
+    mayOrOwns('operator') && h('td', { class: 'full' }, liftButton(s)),
   );
+
+async function add(value) {
+  const { refused, everywhere } = await send({
+    action: 'add',
+    addresses: [value('address') ?? ''],
+    tenant: value('tenant'),
+    reason: value('reason'),
+    new_name: value('new_name'),
+  }).catch(e => {
+    throw e.status === 400 && !/^tenant/.test(e.message) ? Object.assign(e, { field: 'address' }) : e;
+  });
+  if (refused.length) throw Object.assign(new Error(refused[0].error), { field: 'address' });
+  if (!everywhere) return `The entry is stored. ${UNCONFIRMED}`;
+  $('drawer').close();
 }
 
 export async function suppressions(params) {
@@ -77,6 +99,7 @@ export async function suppressions(params) {
   const path = more =>
     `/api/v2/suppressions?${query({ tenant, [/.@.+\../.test(q) ? 'address' : 'contains']: q, ...more })}`;
   const page = await call(path({ cursor, limit: PAGE }));
+  const misspelt = await whyUnknown({ tenant });
   if (hash !== location.hash) return;
   if (document.activeElement !== $('suppression-q')) $('suppression-q').value = q || '';
   const link = (text, to) => h('a', { href: place({ cursor: to }), 'data-dest': text }, text);
@@ -92,11 +115,14 @@ export async function suppressions(params) {
       'div',
       {},
       tenant && h('div', { class: 'head' }, h('h2', {}, `Suppressions of ${tenant}`)),
+      misspelt && h('p', { class: 'why origin' }, misspelt),
       !page.enabled && h('p', { class: 'why origin' }, 'Suppression is off: this list stops no mail.'),
       page.suppressions.length
         ? table(
             'cards',
-            [['Address'], ['Cause'], ['Since'], ['Action']],
+            ['Address', 'Tenant', 'Cause', 'Since', 'Ends', ...(mayOrOwns('operator') ? ['Action'] : [])].map(head => [
+              head,
+            ]),
             page.suppressions.map(row),
             allPages(path({ limit: 1000 }), 'suppressions'),
           )
@@ -115,8 +141,9 @@ $('suppression-new').addEventListener('click', () =>
   show(
     'Suppress an address',
     form(
-      value => send('add', value('address'), { tenant: asked.tenant, reason: value('reason') }),
+      add,
       field('Address', 'address', null, { wide: true, required: true, inputmode: 'email' }),
+      !state.tenantOnly && field('Tenant', 'tenant', asked.tenant, { wide: true, placeholder: 'all tenants' }),
       field('Reason (optional)', 'reason', null, { wide: true, maxlength: 200 }),
       buttons(['Suppress', 'main']),
     ),

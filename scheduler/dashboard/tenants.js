@@ -1,5 +1,20 @@
 /* Tenants: the list, one tenant with all that it has, a new one. */
-import { $, call, facts, h, moment, number, plural, replaceTable, span, state, table } from './base.js';
+import {
+  $,
+  call,
+  facts,
+  h,
+  may,
+  mayOrOwns,
+  moment,
+  number,
+  plural,
+  replaceTable,
+  show,
+  span,
+  state,
+  table,
+} from './base.js';
 import { allPages } from './csv.js';
 import { buttons, choice, field, form, group } from './forms.js';
 import {
@@ -18,7 +33,6 @@ import {
   query,
   records,
   rights,
-  show,
   showCredential,
   showDomain,
   showTemplate,
@@ -28,6 +42,7 @@ import {
   webhookSecret,
 } from './objects.js';
 import { backoffPanel, planState, sendingPanel, suspensions, usageOf, usagePanel } from './standing.js';
+import { tenantButtons } from './suspensions.js';
 
 const PAGE = 50;
 const UNSET = 'default'; /* not "no limit": the entry "*" of the configuration may set one */
@@ -86,7 +101,13 @@ function limitBody(value) {
   };
 }
 
-const editTenant = drawer('tenants', t =>
+async function queuedMail(tenant) {
+  const { usage, incomplete } = await usageOf({ tenant });
+  const messages = usage[0]?.limits?.queue_messages?.used;
+  return `Queued mail: ${incomplete || messages === undefined ? 'amount unknown' : plural(messages, 'message')}`;
+}
+
+const editTenant = drawer('tenants', async t =>
   show(
     `Tenant ${t.name}`,
     originNote(t),
@@ -98,23 +119,24 @@ const editTenant = drawer('tenants', t =>
       limitFields(t),
       buttons(['Save', 'main']),
     ),
-    careful(
-      'Delete the tenant',
-      'Its domains with their keys, its credentials and its webhooks are deleted too. Its events, ' +
-        'statistics and suppressions are removed in the background.',
-      async value => {
-        if (value('confirm') !== t.name)
-          throw Object.assign(new Error('the name does not match'), { field: 'confirm' });
-        await call(`${pathOf('tenants', t.name)}?cascade=true&mail=${value('mail')}`, null, 'DELETE');
-        location.hash = '#/tenants';
-      },
-      choice('Queued mail', 'mail', 'bounce', [
-        ['delete', 'delete it'],
-        ['bounce', 'bounce it'],
-        ['deliver', 'deliver it first'],
-      ]),
-      field('Type its name to confirm', 'confirm', null, { wide: true }),
-    ),
+    may('admin') &&
+      careful(
+        'Delete the tenant',
+        'Its domains with their keys, its credentials and its webhooks are deleted too. Its events, ' +
+          'statistics and suppressions are removed in the background.',
+        async value => {
+          if (value('confirm') !== t.name)
+            throw Object.assign(new Error('the name does not match'), { field: 'confirm' });
+          await call(`${pathOf('tenants', t.name)}?cascade=true&mail=${value('mail')}`, null, 'DELETE');
+          location.hash = '#/tenants';
+        },
+        choice(await queuedMail(t.name), 'mail', 'bounce', [
+          ['delete', 'delete it'],
+          ['bounce', 'bounce it'],
+          ['deliver', 'deliver it first'],
+        ]),
+        field('Type its name to confirm', 'confirm', null, { wide: true }),
+      ),
   ),
 );
 
@@ -281,7 +303,7 @@ const byClass = values =>
     .map(c => `${c} ${values[c]}`)
     .join(', ') || UNSET;
 
-const limitPanel = (t, u) =>
+const limitPanel = (t, u, stopButtons) =>
   h(
     'div',
     { class: 'panel' },
@@ -290,7 +312,8 @@ const limitPanel = (t, u) =>
       { class: 'head' },
       h('h2', {}, state.customer || `Tenant ${t.name}`),
       t.state && tag(stateOf(t, u)),
-      !state.customer && (t.read_only ? tag('read-only') : action('Edit…', 'edit', () => editTenant(t.name))),
+      !state.customer && t.read_only && tag('read-only'),
+      may('operator') && !t.read_only && action('Edit…', 'edit', () => editTenant(t.name)),
     ),
     suspensions(t),
     !state.customer && originNote(t),
@@ -305,10 +328,12 @@ const limitPanel = (t, u) =>
         ['Pools', byClass(t.pools)],
       ].filter(([, value]) => !state.customer || value !== UNSET),
     ),
+    h('div', { class: 'actions' }, stopButtons),
     !state.customer &&
       h(
         'p',
         { class: 'pager' },
+        h('a', { href: `#/campaigns?${query({ tenant: t.name })}`, 'data-dest': 'campaigns' }, 'Campaigns'),
         h('a', { href: `#/messages?${query({ tenant: t.name })}`, 'data-dest': 'messages' }, 'Messages'),
         h(
           'a',
@@ -359,6 +384,7 @@ const PARTS = [
     row: c => [cell('Rights', rights(c)), cell('ID', h('code', {}, c.id))],
     open: showCredential,
     add: addCredential,
+    role: 'admin',
     word: 'credential',
     none: 'None. A credential is an HTTP token and an SMTP password.',
   },
@@ -382,7 +408,7 @@ const PARTS = [
   },
 ];
 
-async function partPanel({ kinds, title, heads, row, open, add, word, none }, tenant, params) {
+async function partPanel({ kinds, title, heads, row, open, add, role = 'operator', word, none }, tenant, params) {
   const page = await list(kinds, { tenant, cursor: params.get(kinds) });
   if (!add && !page[kinds].length) return null;
   const rows = await Promise.all(
@@ -407,7 +433,7 @@ async function partPanel({ kinds, title, heads, row, open, add, word, none }, te
       'div',
       { class: 'head' },
       h('h2', {}, title),
-      add && action('Add…', `add ${word}`, () => add(tenant), { 'aria-label': `Add a ${word}` }),
+      add && mayOrOwns(role) && action('Add…', `add ${word}`, () => add(tenant), { 'aria-label': `Add a ${word}` }),
     ),
     rows.length
       ? table(
@@ -428,13 +454,14 @@ async function oneTenant(name, params) {
    * configuration. */
   const t = (await list('tenants', { tenant: name })).tenants.at(-1);
   if (!t) return [back, h('div', { class: 'panel' }, h('p', { class: 'empty' }, `There is no tenant ${name}.`))];
-  const [now, last, ...panels] = await Promise.all([
+  const [stopButtons, now, last, ...panels] = await Promise.all([
+    tenantButtons(name),
     usageOf({ tenant: name }),
     usageOf({ tenant: name, month: 'last' }),
     backoffPanel(name),
     ...PARTS.map(part => partPanel(part, name, params)),
   ]);
-  return [back, limitPanel(t, now.usage[0]), usagePanel(now, last), sendingPanel(now, name), ...panels];
+  return [back, limitPanel(t, now.usage[0], stopButtons), usagePanel(now, last), sendingPanel(now, name), ...panels];
 }
 
 export async function account(params) {

@@ -13,7 +13,7 @@ function expected({ expected_ms, latest_ms, unknown_messages }) {
   const left = latest_ms - Date.now();
   return [
     !expected_ms && 'unknown; at the latest ',
-    left > MINUTE_MS ? `${when(latest_ms / 1000)} UTC, in ${span(left)}` : 'within a minute',
+    left > MINUTE_MS ? `${when(latest_ms / 1000)}, in ${span(left)}` : 'within a minute',
     unknown_messages > 0 && `; unknown for ${plural(unknown_messages, 'message')}`,
   ];
 }

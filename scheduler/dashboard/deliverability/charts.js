@@ -125,7 +125,7 @@ function draw(canvas) {
         tooltip: {
           filter: item => item.raw.y !== null,
           callbacks: {
-            title: ([item]) => (item ? `${when(times[item.dataIndex], step)} UTC` : ''),
+            title: ([item]) => (item ? when(times[item.dataIndex], step) : ''),
             label: item => ` ${item.dataset.label}: ${format(item.raw.y)}`,
             footer: ([item]) => (item ? backoffs(item.dataIndex) : ''),
           },

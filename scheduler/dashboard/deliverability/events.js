@@ -1,5 +1,5 @@
 /* The messages behind a figure, from the event log. */
-import { call, h, state, table } from '../base.js';
+import { call, gap, h, state, table } from '../base.js';
 import { allPages } from '../csv.js';
 import { idCell } from '../messages.js';
 import { cell, note, panel, words } from './panels.js';
@@ -14,14 +14,22 @@ const row = e =>
   h(
     'tr',
     {},
-    idCell(e.id),
+    idCell(e.id, e.recipient),
     h(
       'td',
       { class: 'full' },
       'sender' in e ? `${e.sender || '<>'} → ${e.recipient}` : e.recipient || 'Unknown recipient',
       note(e.reply || e.reason),
     ),
-    h('td', { 'data-head': 'Event' }, h('span', { class: `tag ${KINDS[e.event] ?? 'bad'}` }, words(e.event))),
+    h(
+      'td',
+      { 'data-head': 'Event' },
+      h(
+        'span',
+        { class: `tag ${KINDS[e.event] ?? 'bad'}` },
+        e.event === 'deleted' && e.cause ? 'suppressed' : words(e.event),
+      ),
+    ),
     cell('Time', when(e.at_ms / 1000)),
   );
 
@@ -86,7 +94,7 @@ export async function messagesBehind(view, covered) {
     list.hidden = !rows.children.length;
     further.hidden = !page.next;
     said.textContent = [
-      list.hidden && (page.next ? 'None found so far.' : 'The event log has no such message.'),
+      list.hidden && (page.next || gap(page) ? 'None found so far.' : 'The event log has no such message.'),
       page.next
         ? `Searched back to ${when(page.searched_ms / 1000)}.`
         : page.since_ms > from * 1000 &&

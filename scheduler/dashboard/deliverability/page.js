@@ -1,6 +1,7 @@
 /* The deliverability page. The overview, and the page of a provider, tenant, campaign or source, differ only in their
  * filters. */
-import { $, h, open, plain, plural, Refused, replaceTable, state } from '../base.js';
+import { $, gap, h, open, plain, plural, Refused, replaceTable, state } from '../base.js';
+import { whyUnknown } from '../search.js';
 import { drawCharts } from './charts.js';
 import { messagesBehind } from './events.js';
 import { learnedLimits } from './limits.js';
@@ -67,7 +68,7 @@ function askWhere(view) {
         return { range: null, from: Math.min(...days), to: Math.max(...days) + DAY };
       },
       day('First day (UTC)', 'first'),
-      day('Last day', 'last'),
+      day('Last day (UTC)', 'last'),
     ),
   );
 }
@@ -83,6 +84,8 @@ function heading(view, answer) {
     ),
   );
   return [
+    answer?.behind &&
+      h('p', { class: 'trouble origin' }, 'This node is not up to date: the latest figures are unknown.'),
     answer?.sample_data &&
       h(
         'p',
@@ -94,7 +97,7 @@ function heading(view, answer) {
       'div',
       { class: 'head title' },
       h('h1', { tabindex: -1, 'data-dest': 'title' }, titleOf(view)),
-      answer && h('p', { class: 'read' }, `${when(answer.from)} to ${view.range ? 'now' : when(answer.to)}, UTC`),
+      answer && h('p', { class: 'read' }, `${when(answer.from)} to ${view.range ? 'now' : when(answer.to)}`),
       view.switcher(
         'Period',
         'range',
@@ -127,12 +130,20 @@ const guarded = promise =>
     throw e;
   });
 
+async function whyEmpty(view, answer) {
+  if (answer.behind) return 'No such mail is known so far.';
+  if (gap(answer)) return `The figures are unknown. ${gap(answer)}.`;
+  return (
+    (await whyUnknown(view.scope)) || 'No such mail was counted in this period. New mail appears here within a minute.'
+  );
+}
+
 async function figures(view, answer) {
   if (!Object.values(answer.total).some(n => Number.isInteger(n) && n > 0)) {
     return [
       ...(await Promise.all([campaignProgress(view), warmUp(view), learnedLimits(view)].map(guarded))),
       empty(
-        h('p', {}, 'No such mail was counted in this period. New mail appears here within a minute.'),
+        h('p', {}, await whyEmpty(view, answer)),
         answer.bounded && h('p', {}, `The mail of a small sender may be summed as ${OTHER}.`),
       ),
     ];
@@ -205,7 +216,8 @@ export async function deliverability(params) {
   const hash = location.hash,
     view = new View(params),
     box = $('figures'),
-    again = hash === shown.hash;
+    changes = state.changes,
+    again = hash === shown.hash && changes === shown.changes;
   box.setAttribute('aria-busy', !again);
   /* Drawing anew would lose the reader's place in a list or a chart, or the text that is selected. */
   if (again && (view.params.events || box.querySelector('canvas:focus') || !getSelection().isCollapsed)) return;
@@ -223,7 +235,7 @@ export async function deliverability(params) {
   else box.querySelector('.sideways')?.scrollTo(sideways, 0);
   scrollTo(0, moved ? 0 : top);
   document.title = `${plain(titleOf(view))} – Deliverability – Postrider`;
-  shown = { hash, view, at: Date.now() };
+  shown = { hash, view, changes, at: Date.now() };
 }
 
 addEventListener(

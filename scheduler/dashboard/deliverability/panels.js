@@ -1,5 +1,5 @@
 /* What every deliverability page shows: totals, curves, refusals and back-offs. */
-import { amount, call, h, mini, number, span, table } from '../base.js';
+import { amount, call, gap, h, mini, number, span, table } from '../base.js';
 import { allPages, csvButton } from '../csv.js';
 import { chart, compact } from './charts.js';
 import {
@@ -28,7 +28,12 @@ const large = n => (n < 1e8 ? number(n) : compact(n));
 const delay = ms => (ms === null ? '–' : amount(ms).join('\u00a0'));
 
 export const figuresButton = (view, name, more) =>
-  csvButton(name, () => call(view.path('stats', { ...more, format: 'csv' })));
+  csvButton(name, async () => {
+    const answer = await view.ask('stats'); /* the file has no place to say what it lacks */
+    const lack = gap(answer) || (answer.behind && 'This node is not up to date');
+    if (lack) throw new Error(`${lack}, so the figures would be too low. Try again later.`);
+    return call(view.path('stats', { ...more, format: 'csv' }));
+  });
 
 export function totals(view, f) {
   const tile = (name, events, figure, below, kind) =>

@@ -1,8 +1,9 @@
 /* How far things have come: a campaign, and the warm-up of a source. Neither depends on the period that the page
  * shows. */
-import { call, h, mini, number, plural, state, table } from '../base.js';
+import { call, gap, h, mini, number, plural, state, table } from '../base.js';
+import { campaignButtons, campaignState } from '../campaigns.js';
+import { allPages, csvButton } from '../csv.js';
 import { askWait, waitView } from '../wait.js';
-import { campaignActions } from './campaign.js';
 import { chart, compact } from './charts.js';
 import { cell, note, panel } from './panels.js';
 import { DAY, nameOf, now, query, RANGES } from './view.js';
@@ -12,26 +13,56 @@ const DAYS_AHEAD = 2,
 const since = since_s => ({ since_s, from: null, to: null });
 const finished = f => f.delivered + f.bounced + f.expired + f.deleted + f.suppressed;
 
+/* A page that names no tenant sums the campaigns of that name, but each has its own state and buttons. */
+const campaignPart = (c, named) =>
+  h(
+    'div',
+    { class: 'campaign' },
+    h('div', {}, named && [h('b', {}, c.tenant), ' '], campaignState(c)),
+    h('div', { class: 'actions' }, campaignButtons(c)),
+  );
+
+function bouncesButton(which) {
+  const bounces = query({ ...which, event: 'bounced,bounced_later,expired', counted: true, limit: 1000 });
+  return csvButton(`${which.campaign}-bounces`, allPages(`/api/v2/log/search?${bounces}`, 'events'), 'Export bounces');
+}
+
+function headline(whole, waiting, campaigns, lack) {
+  if (lack) return `Progress is unknown. ${lack}.`;
+  const done = `${number(whole - waiting)} of ${plural(whole, 'recipient')}`;
+  if (campaigns.length && campaigns.every(c => c.state === 'cancelled')) return 'The campaign is cancelled.';
+  if (campaigns.some(c => c.submitting)) return `${done} done so far.`;
+  return `${Math.floor((100 * (whole - waiting)) / (whole || 1))}% of ${plural(whole, 'recipient')} done.`;
+}
+
 /* Not for one provider: it may be unknown when the mail is accepted. */
 export async function campaignProgress(view) {
   if (!view.scope.campaign || view.has('provider')) return null;
   const which = { campaign: view.scope.campaign, tenant: view.scope.tenant };
-  const [{ total: f }, wait] = await Promise.all([view.ask('stats', since(KEPT_S)), askWait(which)]);
-  if (!f.accepted && !wait.messages) return null;
-  const whole = Math.max(f.accepted, finished(f)) || wait.messages,
-    waiting = whole - finished(f),
+  const [{ total: f }, wait, list] = await Promise.all([
+    view.ask('stats', since(KEPT_S)),
+    askWait(which),
+    call(`/api/v2/campaigns?${query(which)}`),
+  ]);
+  const { campaigns } = list,
+    lack = gap(list) || gap(wait);
+  if (!f.accepted && !wait.messages && !campaigns.length && !lack) return null;
+  /* The statistics are up to a minute behind the queue. */
+  const sum = name => campaigns.reduce((n, c) => n + c[name], 0);
+  const waiting = campaigns.length ? sum('recipients') : Math.max(f.accepted - finished(f), wait.messages),
+    whole = Math.max(f.accepted, sum('accepted'), finished(f), waiting),
     unfinished = waiting > 0 || wait.messages > 0,
-    done = `${Math.floor((100 * finished(f)) / whole)}% of ${plural(whole, 'recipient')} done.`;
+    done = headline(whole, waiting, campaigns, lack);
   const failed = f.bounced + f.expired,
     unsent = f.deleted + f.suppressed,
-    queued = `${number(waiting)} waiting`;
+    queued = `${lack ? 'at least ' : ''}${number(waiting)} waiting`;
   const part = (kind, events, text) =>
     h('li', { class: kind }, view.link({ events, range: '13m', from: null, to: null }, text));
   return panel(
     'progress',
     'Progress',
     null,
-    h('p', {}, h('b', {}, done), !unfinished && ' No recipient is waiting.'),
+    h('p', {}, h('b', {}, done), !unfinished && !lack && ' No recipient is waiting.'),
     mini(
       [
         ['d', f.delivered],
@@ -55,7 +86,8 @@ export async function campaignProgress(view) {
       ),
     ),
     unfinished && waitView(wait),
-    h('div', { class: 'actions' }, await campaignActions(which, unfinished)),
+    campaigns.map(c => campaignPart(c, campaigns.length > 1)),
+    h('div', { class: 'actions' }, bouncesButton(which)),
   );
 }
 

@@ -44,7 +44,8 @@ const PROVIDERS = new Map([
 ]);
 const NO_FEEDBACK_LOOP = ['google', 'apple'];
 export const nameOf = (dimension, name) => (dimension === 'provider' && PROVIDERS.get(name)) || name || '(none)';
-export const providerCalled = text => [...PROVIDERS].find(([, title]) => title === text)?.[0] ?? text;
+export const providerCalled = text =>
+  [...PROVIDERS].find(([, title]) => title.toLowerCase() === text.toLowerCase())?.[0] ?? text;
 
 const inUtc = options => {
   const format = new Intl.DateTimeFormat('en-GB', { timeZone: 'UTC', ...options });
@@ -55,7 +56,7 @@ export const date = inUtc({ day: 'numeric', month: 'short' }),
 export const month = inUtc({ month: 'short', year: 'numeric' }),
   fullDate = inUtc({ day: 'numeric', month: 'short', year: 'numeric' });
 export const when = (s, step = 0) =>
-  step >= DAY ? fullDate(s) : `${now() - s > 300 * DAY ? fullDate(s) : date(s)}, ${time(s)}`;
+  step >= DAY ? fullDate(s) : `${now() - s > 300 * DAY ? fullDate(s) : date(s)}, ${time(s)} UTC`;
 
 export class View {
   constructor(params) {
