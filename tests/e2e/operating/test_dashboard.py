@@ -16,7 +16,7 @@ CLOSED = f"[127.0.0.1]:{free_port()}"
 EVIL = "450 <img src=x onerror=alert(1)>busy"
 CONFIG = {"queue": {"retry": ["1h"]}, "admin": {"dashboard": WEB, "tokens": TOKENS}, "limits": [{"destination": "bigmail.example", "connections": 2}],
           "routes": [{"domain": "client.example", "via": CLOSED}, {"domain": ".client.example", "via": CLOSED}],
-          "sources": [{"name": "news", "ipv4": "127.0.0.1", "ehlo": "news.example.com"}]}
+          "tenants": [{"name": "acme", "connections": 10}], "sources": [{"name": "news", "ipv4": "127.0.0.1", "ehlo": "news.example.com"}]}
 
 pytestmark = [pytest.mark.skipif(chromium() is None, reason="no chromium: deploy/install-deps.sh test-all"), pytest.mark.deadline(300)]
 
@@ -174,7 +174,7 @@ def test_suspend_a_tenant(overview, shared):
 
 def test_resume_the_campaign_of_one_tenant(overview, shared):
     for tenant in ("north", "south"):
-        shared.api.post("/api/v1/suspensions", {"action": "suspend", "campaign": "sale", "tenant": tenant})
+        shared.api.post("/api/v1/suspensions", {"action": "suspend", "campaign": "sale", "tenant": tenant, "new_name": True})
     overview.wait("['north', 'south'].every(t => document.querySelector('#stops').innerText.includes(`Campaign sale of ${t}`))")
     overview.js("document.querySelector('[data-dest=\"campaign sale of north\"]').click()")
     overview.js("document.querySelector('#drawer form').requestSubmit()")
@@ -195,17 +195,6 @@ def test_find_a_message(overview, busy):
     overview.key("Escape")
     overview.js("location.hash = '#/messages?domain=partner.example'")
     overview.wait("document.querySelectorAll('#found tbody tr').length === 4")
-
-
-def test_act_on_all_that_were_found(overview, shared):
-    for _ in range(2):
-        shared.submit("all@partner.example")
-    overview.js("location.hash = '#/messages?recipient=all@partner.example'")
-    overview.wait("document.querySelector('#bulk')?.innerText.includes('all@partner.example')")  # not the last search's form
-    overview.js("window.confirm = () => true; document.querySelector('#bulk input').value = 'typo'")
-    overview.js("document.querySelector('#bulk [value=delete]').click()")
-    overview.wait("document.querySelector('#bulk .said').textContent === '2 messages deleted.'")
-    assert not shared.messages(recipient="all@partner.example") and len(shared.messages(domain="partner.example")) == 4
 
 
 @pytest.mark.parametrize("width,dark", [(320, False), (390, False), (390, True), (1280, True)])

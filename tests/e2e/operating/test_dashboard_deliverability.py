@@ -163,11 +163,11 @@ def test_keyboard(sample):
     sample.key("ArrowRight")
     sample.after(sample.key, "Enter", "\r")
     assert sample.text(":focus") == "ip-2 at Outlook"
-    assert re.search(r"from \d+ \w+, 06:00 to \d+ \w+, 20:00", sample.text("#findings"))
+    assert re.search(r"from \d+ \w+, 06:00 UTC to \d+ \w+, 20:00 UTC", sample.text("#findings"))
     sample.js("document.querySelector('#curves .csv').focus()")
     sample.key("Tab")
     sample.key("ArrowLeft")
-    assert re.search(r":00: delivered [\d,]+, deferred", sample.text("#curves [role=status]"))
+    assert re.search(r":00 UTC: delivered [\d,]+, deferred", sample.text("#curves [role=status]"))
     sample.after(sample.key, "Enter", "\r")
     start, end = map(int, sample.view()["during"].split("-"))
     assert end - start == HOUR and sample.text("#behind h2") == "Messages: delivered, deferred, bounced"
@@ -315,7 +315,7 @@ def test_nothing_to_show(page, shared):
     page.js("document.querySelector('#drawer [name=name]').focus()")
     page.type("nobody")
     page.after(page.key, "Enter", "\r")
-    assert page.view()["tenant"] == "nobody" and "No such mail" in page.text("#figures")
+    assert page.view()["tenant"] == "nobody" and 'No tenant "nobody" is known' in page.text("#figures")
     page.click("[data-dest=go]")
     page.js("for (const day of document.querySelectorAll('#drawer [type=date]')) day.value = '2001-01-01'")
     page.after(page.js, "document.querySelector('#drawer form:last-child').requestSubmit()")

@@ -180,7 +180,7 @@ def test_self_service(page, box):
     page.go(f"http://{web}/")
     sign_in(shop["credentials"][0]["secret"])
     page.shows("#tenant-usage", "0 of 10")
-    assert page.text(".tabs").split() == ["Account", "Deliverability", "Messages", "Suppressions"]
+    assert page.text(".tabs").split() == ["Account", "Deliverability", "Campaigns", "Messages", "Suppressions"]
     page.fits("customer-empty")
 
     page.press("[data-dest='add domain']")
@@ -219,7 +219,7 @@ def test_self_service(page, box):
     page.shows("#found", "ann@dest.example")
     page.fits("customer-messages")
     page.press("#found .id")
-    page.shows("#drawer", "Retry now")
+    page.shows("#drawer", "Retry…")
     assert "Hold" not in page.text("#drawer")
     page.key("Escape")
 
@@ -234,8 +234,10 @@ def test_self_service(page, box):
     page.key("Enter", "\r")
     page.shows("#suppression-list", MARKUP)
     page.fits("customer-suppressions")
-    page.press("[data-dest='remove bob@dest.example']")
+    page.press("[data-dest^='Lift the manual entry of bob@dest.example']")
     page.press("#drawer .danger")
+    page.shows("#result", "lifted")
+    page.key("Escape")
     page.shows("#suppression-list", "No address is suppressed")
 
     Cli(box).ok("tenant", "suspend", "shop", "--reason", MARKUP)
