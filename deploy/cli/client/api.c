@@ -1,18 +1,19 @@
 #include "deploy/cli/client/api.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "common/base/alloc.h"
 #include "common/base/controls/controls.h"
 #include "common/conf/member_admin.h"
 #include "common/join/admin_psk.h"
-#include "common/sys/clock.h"
 
-enum { DEFAULT_TIMEOUT_MS = 30000, PEEK_MS = 5000 };
+enum { DEFAULT_TIMEOUT_MS = 30000, PEEK_MS = 5000, PID_BITS = 22 };
 
 int cli_api_init(struct api *a, const struct cli *c)
 {
-    *a = (struct api){.timeout_ms = c->timeout_ms != 0 ? c->timeout_ms : DEFAULT_TIMEOUT_MS, .action = pr_random_seed()};
+    *a = (struct api){.timeout_ms = c->timeout_ms != 0 ? c->timeout_ms : DEFAULT_TIMEOUT_MS};
+    a->action = cli_wall_ms() << PID_BITS | (uint64_t)getpid();
     int code = cli_load_config(c, true, &a->config);
     struct pr_config *conf = a->config;
     if (code == CLI_OK && conf->cluster.n_nodes == 0)
