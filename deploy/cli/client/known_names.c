@@ -1,5 +1,7 @@
 #include "deploy/cli/client/known_names.h"
 
+#include <string.h>
+
 #include "deploy/cli/client/request.h"
 
 int cli_confirm_new_name(const char *problem)
@@ -46,7 +48,8 @@ static bool searches_by_name(const struct cli *c)
         if (*o == CLI_NEW_NAME)
             return false;
     return (cli_has(c, CLI_TENANT) || cli_has(c, CLI_CAMPAIGN)) && !cli_has(c, CLI_FOLLOW) &&
-           (g == CLI_QUEUE || g == CLI_SHAPING || g == CLI_SUPPRESSION || g == CLI_EVENTS);
+           (g == CLI_QUEUE || g == CLI_SHAPING || g == CLI_SUPPRESSION || g == CLI_EVENTS ||
+            strcmp(c->command->noun, "stats") == 0);
 }
 
 int cli_check_searched_names(const struct cli *c, int code)

@@ -224,6 +224,8 @@ int pr_fsm_apply_delete(struct fsm *f, const struct cmd_admin *a)
         PR_TRY(each_group(&x, delete_recipients));
         pr_fsm_store_msg(f, &x.m);
     }
+    if (x.ending) /* they have no final event yet, which would tell a restore */
+        pr_fsm_journal_command(f, &(struct cmd){.type = CMD_DELETE, .admin = *a});
     return end(&x, CMD_DELETE, x.n_free + x.n_held);
 }
 
