@@ -225,7 +225,9 @@ def test_applications_share_their_list_and_their_domain(site, fresh):
         return [e["tenant"] for e in suppressions(site, key, contains=fresh, **query)["suppressions"]]
 
     def lifts(key, **scope):
-        return suppressions(site, key, {"action": "remove", "addresses": [fresh], **scope})["changed"]
+        return suppressions(site, key, {"action": "remove", "addresses": [fresh], "cause": "unsubscribe", **scope})[
+            "changed"
+        ]
 
     leave(site, fresh, key="customer")
     assert gets_news(site, fresh, "blog") and site.is_signed(site.box.sink.one(fresh))
@@ -287,5 +289,5 @@ def test_a_deleted_application_leaves_its_entries(site, fresh):
         site.unsubscribe(site.box.sink.one(late))
         for to in (early, late):
             assert in_clear(site, to) == ["default"] and not gets_news(site, to, "blog")
-        site.cli.ok("suppress", "rm", early, "--tenant", "blog")
+        site.cli.ok("suppress", "rm", early, "--tenant", "blog", "--cause", "unsubscribe")
         assert gets_news(site, early, "blog")

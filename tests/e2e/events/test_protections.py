@@ -230,9 +230,9 @@ def test_who_may_change_an_entry(site):
             False,
             True,
         ]
-        change(secret, "remove", to)
+        change(secret, "remove", to, cause=before["cause"])
         assert entries(site, to) == [before]
-    change(site.full, "remove", left)
+    change(site.full, "remove", left, cause="unsubscribe")
     site.cli.ok("suppress", "rm", blocked)
     assert entries(site, left) == entries(site, blocked) == []
 

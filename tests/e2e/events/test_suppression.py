@@ -316,7 +316,7 @@ def test_the_command(b, refusing):
     assert rcpt(b, "ann@xn--bcher-kva.example") == 550
     assert "asked by phone" in cli.ok("suppress", "show", "ann@XN--BCHER-KVA.example")
     assert [e["cause"] for e in cli.json("suppress", "list", "bücher.example")] == ["manual", "unsubscribe"]
-    r = cli.run("suppress", "rm", ann, "--tenant", "shop")
+    r = cli.run("suppress", "rm", ann, "--tenant", "shop", "--cause", "unsubscribe")
     assert (r.returncode, r.stdout) == (0, "1 entry removed\n") and "still stops" in r.stderr
     assert cli.json("suppress", "rm", ann)["changed"] == 1
     assert rcpt(b, "ann@xn--bcher-kva.example") == 250

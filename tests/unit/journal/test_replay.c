@@ -8,6 +8,7 @@
 #include <cmocka.h>
 #include <stdlib.h>
 
+#include "common/mail/rcpt_set.h"
 #include "common/mail/suppression.h"
 #include "common/wire/customer.h"
 #include "scheduler/journal/replay.h"
@@ -84,7 +85,12 @@ static void attempt(struct life *l)
 static void operate(struct life *l)
 {
     static const enum cmd_type types[] = {CMD_HOLD, CMD_HOLD, CMD_UNHOLD, CMD_UNHOLD, CMD_DELETE};
-    commit(l, &(struct cmd){.type = types[below(l, PR_ARRAY_LEN(types))], .admin = {.msg_id = any_id(l)}});
+    struct pr_buf only = {0};
+    if (below(l, 2) == 0)
+        pr_rcpt_set_add(&only, 0, below(l, 3));
+    commit(l, &(struct cmd){.type = types[below(l, PR_ARRAY_LEN(types))],
+                            .admin = {.msg_id = any_id(l), .only = pr_buf_slice(&only)}});
+    pr_buf_fini(&only);
 }
 
 static void expire(struct life *l)
@@ -108,8 +114,11 @@ static uint32_t each_pending(struct life *l, struct world *w, uint64_t id, struc
         assert_int_equal(pr_qread_group_decode(&g, &l->arena, &names), 0);
         for (size_t k = 0; k < names.n_rcpts; k++) {
             n += names.rcpts[k].status == MAIL_RCPT_PENDING;
-            if (names.rcpts[k].status == MAIL_RCPT_PENDING && out != NULL)
-                pr_buf_printf(out, "\"%.*s\"%s\n", PR_SLICE_ARG(names.rcpts[k].address), msg.held ? " held" : "");
+            bool ends_in_restore =
+                g.rcpts != NULL && g.rcpts[k].deleted && l->n_saved > 0 && id <= l->ids[l->n_saved - 1];
+            if (names.rcpts[k].status == MAIL_RCPT_PENDING && out != NULL && !ends_in_restore)
+                pr_buf_printf(out, "\"%.*s\"%s\n", PR_SLICE_ARG(names.rcpts[k].address),
+                              msg.held || (g.rcpts != NULL && g.rcpts[k].held) ? " held" : "");
         }
     }
     return n;

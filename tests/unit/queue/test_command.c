@@ -90,7 +90,7 @@ static void all_types(struct cmd_batch *b)
                     .next_check_ms = 9}},
         {.type = CMD_HOLD, .admin = {.msg_id = 1, .due_ms = 0}},
         {.type = CMD_UNHOLD, .admin = {.msg_id = 2, .due_ms = 3}},
-        {.type = CMD_DELETE, .admin = {.msg_id = 4, .due_ms = 0}},
+        {.type = CMD_DELETE, .admin = {.msg_id = 4, .only = PR_SLICE_LIT("\1\0\2\0"), .lets_finish = true}},
         {.type = CMD_RETRY, .admin = {.msg_id = 5, .due_ms = 6}},
         {.type = CMD_GATE_PUT, .gate = {PR_SLICE_LIT("k"), PR_SLICE_LIT("v")}},
         {.type = CMD_GATE_DEL, .gate = {.key = PR_SLICE_LIT("k")}},
@@ -159,7 +159,7 @@ static void assert_command(const struct cmd *c)
         assert_true(c->admin.msg_id == 2 && c->admin.due_ms == 3);
         break;
     case CMD_DELETE:
-        assert_true(c->admin.msg_id == 4);
+        assert_true(c->admin.msg_id == 4 && c->admin.lets_finish && c->admin.only.len == 4);
         break;
     case CMD_RETRY:
         assert_true(c->admin.msg_id == 5 && c->admin.due_ms == 6);

@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "common/mail/rcpt_set.h"
 #include "common/base/map.h"
 #include "scheduler/storage/queue/dictionary_rows.h"
 #include "scheduler/storage/queue/event_read.h"
@@ -157,34 +158,53 @@ static void add_report(struct driver *d, uint64_t id)
     world_add(d->w, &c);
 }
 
+/* Half of the time all recipients. */
+static struct pr_slice some_recipients(struct driver *d, struct pr_buf *room)
+{
+    for (uint16_t group = 0, groups = below(d, 2) == 0 ? 0 : 4; group < groups; group++)
+        for (size_t i = 0; i < 3; i++)
+            if (below(d, 3) == 0)
+                pr_rcpt_set_add(room, group, i);
+    return pr_buf_slice(room);
+}
+
 /* Usually what the leader sees, but sometimes an outdated view. */
 static void add_replace(struct driver *d, uint64_t id)
 {
     struct pr_arena arena = {0};
     struct qread_msg msg = {0};
     struct mail by;
+    struct pr_buf room = {0};
+    const struct pr_slice only = some_recipients(d, &room);
     uint32_t pending = 0;
     if (pr_qread_message(pr_fsm_stage(d->w->fsm), id, &arena, &msg) == 0)
         for (uint16_t i = 0; i < msg.n_groups; i++) {
             struct pr_qread_group g = {0};
-            pending += read_group(d->w, id, i, &arena, &g) ? g.n_pending : 0;
+            (void)read_group(d->w, id, i, &arena, &g);
+            for (uint32_t k = 0; k < g.n_rcpts; k++)
+                pending += (g.rcpts == NULL || g.rcpts[k].status == MAIL_RCPT_PENDING) && pr_rcpt_set_has(only, i, k);
         }
     random_mail(d, &by);
     by.cmd.enqueue.msg_id = id;
+    if (only.len > 0 && msg.tenant.len > 0) /* the others stay in its balance */
+        by.cmd.enqueue.tenant = msg.tenant;
     by.cmd.enqueue.token = (struct cmd_token){{0}};
     by.cmd.enqueue.body = PR_SLICE_LIT("");
     by.cmd.enqueue.body_id = 0;
     by.cmd.enqueue.n_chunks = 0;
     for (uint32_t i = 0; i < by.cmd.enqueue.n_groups; i++)
         by.groups[i].attempt_id = 0;
-    struct cmd c = {.type = CMD_REPLACE, .replace = {msg.n_groups, pending + (below(d, 8) == 0), .by = &by.cmd.enqueue}};
+    struct cmd c = {.type = CMD_REPLACE, .replace = {msg.n_groups, pending + (below(d, 8) == 0), &by.cmd.enqueue, only}};
     world_add(d->w, &c);
+    pr_buf_fini(&room);
     pr_arena_fini(&arena);
 }
 
 static void add_other(struct driver *d, uint64_t id)
 {
     struct cmd c = {.admin = {.msg_id = id, .due_ms = below(d, 2) == 0 ? 0 : d->w->now + below(d, 100000)}};
+    struct pr_buf room = {0};
+    c.admin.only = some_recipients(d, &room);
     switch (below(d, 8)) {
     case 0:
         c.type = CMD_HOLD;
@@ -195,6 +215,7 @@ static void add_other(struct driver *d, uint64_t id)
         break;
     case 3:
         c.type = CMD_DELETE;
+        c.admin.lets_finish = below(d, 2) == 0;
         break;
     case 4:
         c.type = CMD_RETRY;
@@ -211,6 +232,7 @@ static void add_other(struct driver *d, uint64_t id)
         break;
     }
     world_add(d->w, &c);
+    pr_buf_fini(&room);
 }
 
 /* Mostly on; sometimes rows go, or something is heard. */
@@ -337,9 +359,27 @@ static void check_group(struct world *w, uint64_t id, uint16_t index, const stru
     t->sched += g->n_pending > 0 && !g->parked;
 }
 
+/* A group is parked if all its recipients are on hold, and otherwise has one to try. Returns how many are held. */
+static uint32_t check_marks(const struct rec_msg *m, const struct rec_group *g, bool leased)
+{
+    uint32_t held = 0, resting = 0;
+    for (uint32_t i = 0; g->rcpts != NULL && i < g->n_rcpts; i++) {
+        const struct qread_rcpt *r = &g->rcpts[i];
+        assert_true(r->status == MAIL_RCPT_PENDING ? leased || !r->deleted : !r->held && !r->resting && !r->deleted);
+        held += r->held;
+        resting += r->resting;
+    }
+    assert_int_equal(resting > 0, g->rest_due_ms != 0);
+    if (g->n_pending > 0 && !leased) {
+        assert_int_equal(g->parked, m->held || held == g->n_pending);
+        assert_true(g->parked || held + resting < g->n_pending);
+    }
+    return held;
+}
+
 static void check_message(struct world *w, uint64_t id, const struct rec_msg *m, struct totals *t)
 {
-    uint32_t left = 0, unreported = 0;
+    uint32_t left = 0, unreported = 0, held = 0;
     for (uint16_t i = 0; i < m->n_groups; i++) {
         struct key k = pr_key_rcpt(id, i);
         struct pr_slice row;
@@ -349,8 +389,7 @@ static void check_message(struct world *w, uint64_t id, const struct rec_msg *m,
             continue;
         assert_int_equal(pr_rec_group_decode(row, &arena, &g), 0);
         check_group(w, id, i, &g, t);
-        assert_true(!m->held || g.n_pending == 0 || g.parked || has_row(w, KV_LEASE, pr_key_lease(id, i)));
-        assert_true(m->held || !g.parked);
+        held += check_marks(m, &g, has_row(w, KV_LEASE, pr_key_lease(id, i)));
         left += g.n_pending > 0;
         t->pending[pr_slice_eq_str(m->tenant, "other")] += id > pr_fsm_events(w->fsm)->since_id && m->kind == MAIL_KIND_MESSAGE ? g.n_pending : 0;
         unreported += g.n_unreported > 0;
@@ -367,7 +406,8 @@ static void check_message(struct world *w, uint64_t id, const struct rec_msg *m,
     t->stored_bytes += m->stored_bytes;
     t->messages++;
     t->bytes += m->size_bytes;
-    t->held += m->held;
+    assert_int_equal(held, m->n_held);
+    t->held += m->held || held > 0;
     t->owed += m->report_minute != 0;
 }
 
