@@ -19,7 +19,13 @@ const STALLED_MS = 30000,
 const VERBS = {
   retry: { word: 'Retry', done: 'Retried', effect: 'The next attempt is made now, unless the mail is on hold.' },
   hold: { word: 'Hold', done: 'Held', effect: 'Nothing is sent until you release it.', forOperators: true },
-  release: { word: 'Release', done: 'Released', effect: 'What is on hold will be sent.', forOperators: true },
+  release: {
+    word: 'Release',
+    done: 'Released',
+    effect: 'It is on hold, and will be sent.',
+    needs: 'on hold',
+    forOperators: true,
+  },
   delete: { word: 'Delete', done: 'Deleted', effect: 'Nobody gets a bounce. This cannot be undone.', final: true },
 };
 
@@ -52,7 +58,9 @@ async function inSteps(body, progress) {
 function describe(verb, about, preview) {
   const { matched: messages, recipients, others } = preview;
   if (!messages) {
-    const question = gap(preview) ? 'It is unknown whether such mail is queued.' : 'No such mail is queued now.';
+    const question = gap(preview)
+      ? 'It is unknown whether such mail is queued.'
+      : `No such mail is ${verb.needs ?? 'queued'} now.`;
     return { question, notes: [about] };
   }
   return {
@@ -117,8 +125,10 @@ export function searchActions(params) {
   const about =
     `Queued mail with ${conditions.map(condition => condition.join(' ')).join(', ')}.` +
     (params.get('campaign') ? ' To stop its later mail too, suspend or cancel the campaign under Campaigns.' : '');
-  const actions = params.get('state') === 'held' ? ['release', 'delete'] : Object.keys(VERBS);
-  return actionButtons('bulk', actions, ' all', a => askAction(a, { filter: Object.fromEntries(conditions) }, about));
+  const state = params.get('state'),
+    actions = !state ? Object.keys(VERBS) : state === 'held' ? ['release', 'delete'] : ['retry', 'hold', 'delete'];
+  const filter = action => ({ ...(action === 'release' && { state: 'held' }), ...Object.fromEntries(conditions) });
+  return actionButtons('bulk', actions, ' all', a => askAction(a, { filter: filter(a) }, about));
 }
 
 export function messageActions(m, back) {

@@ -35,7 +35,7 @@ function drawStrip(status, flow) {
     tile('Health', [trouble ? 'Degraded' : 'Good'], trouble || `${plural(state.nodes.length, 'scheduler')}, all roles up`, '#/cluster', trouble ? 'red' : 'good'),
     tile('Accepted', flowing(rates.accepted, rate(rates.accepted), '/s'), safe > 0 ? `commit p99 ${amount(safe).join(' ')}` : ''),
     tile('Delivered', flowing(rates.delivered, rate(rates.delivered), '/s'), `${part('failed')}% bounced`),
-    tile('Deferred', [part('deferred'), '%'], 'of delivery attempts', '#/events'),
+    tile('Deferred', flowing === atLeast && !tried ? ['Unknown'] : [part('deferred'), '%'], 'of delivery attempts', '#/events'),
     tile('In the queue', queued(queue.messages, number(queue.messages)), lack || `${bytes(queue.bytes)}${held > 0 ? `, ${number(held)} held` : ''}`, '#/messages'),
     tile('Due now', queued(going, number(going)), due >= 1000 ? `longest wait ${amount(due).join(' ')}` : lack ? '' : 'none overdue'));
 }
@@ -116,12 +116,12 @@ export const stateTag = d => {
 
 const waiting = d => d.ready + d.scheduled + d.suspended;
 
-function destinationRow(d) {
+function destinationRow(d, figure) {
   const most = d.limit || d.allowed;
   const share = most ? `${d.connections} of ${most}` : '–';
   return h('tr', {},
     h('td', { class: 'full' }, h('button', { class: 'link', type: 'button', 'data-dest': d.destination, onclick: () => showDestination(d.destination) }, d.destination), h('p', { class: 'why' }, d.why)),
-    h('td', { class: 'n', 'data-head': 'Waiting' }, number(waiting(d))),
+    h('td', { class: 'n', 'data-head': 'Waiting' }, figure(waiting(d), number(waiting(d)))),
     h('td', { 'data-head': 'Age' }, waiting(d) ? ageBar(d.destination) : h('span', { class: 'why' }, '–')),
     h('td', { 'data-head': 'Connections' }, h('span', {}, share), most ? mini([[d.connections >= most ? 'full' : 'used', Math.min(d.connections, most)], ['rest', Math.max(0, most - d.connections)]], most, `${share} connections`) : null),
     h('td', { 'data-head': 'Recent results' }, outcomes(d.outcomes)),
@@ -140,7 +140,7 @@ function drawDestinations(answer) {
     replaceTable($('destinations'), h('div', { class: 'empty' }, h('p', {}, 'The queue is empty. Send a test message:'), h('code', {}, 'postrider send test --to you@example.com')));
     return;
   }
-  replaceTable($('destinations'), table('dest cards', [['Destination and reason for delay', 'c-name'], ['Waiting', 'n c-wait'], ['Age', 'c-age'], ['Connections', 'c-conn'], ['Recent results', 'c-last'], ['State', 'c-state']], list.map(destinationRow),
+  replaceTable($('destinations'), table('dest cards', [['Destination and reason for delay', 'c-name'], ['Waiting', 'n c-wait'], ['Age', 'c-age'], ['Connections', 'c-conn'], ['Recent results', 'c-last'], ['State', 'c-state']], list.map(d => destinationRow(d, gap(answer) ? atLeast : exactly)),
     allPages('/api/v2/destinations?top=10000&cursor=', 'destinations')));
 }
 
