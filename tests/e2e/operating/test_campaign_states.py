@@ -1,6 +1,7 @@
 """campaign list, cancel and resume on one machine."""
 
 import json
+import subprocess
 import threading
 import time
 from collections import Counter
@@ -8,9 +9,11 @@ from collections import Counter
 import pytest
 
 from harness import clock
+from harness.admin import Admin
 from harness.box import Box
 from harness.campaigns import Campaign
 from harness.cli import Cli
+from harness.hosted import Hosted
 from harness.inject import Api, new_token
 from harness.ports import free_port
 from harness.sink import Hold
@@ -168,6 +171,44 @@ def test_it_is_not_done_between_two_batches(box):
     clock.set(time.time() + 6 * 60)
     box.start()
     assert states(box, "batches") == {"default": "done"}
+
+
+def test_a_running_campaign_send_stops(box):
+    box.start(config={"ingress": {"rates": [{"limit": "messages", "by": "sender", "rate": "2/s"}]}})
+    campaign = Campaign(box, "running")
+    campaign.save(campaign.people(500))
+    with campaign.start(stderr=subprocess.PIPE, text=True) as run:
+        try:
+            wait_until(box.sink.all, 60, "the first copy")
+            campaign.cli.ok("campaign", "cancel", "running", "--yes")
+            said = run.communicate(timeout=90)[1]
+        finally:
+            run.kill()
+    assert run.returncode == 4 and "before the cancellation" in said and "Run the command again" not in said, said
+
+
+def test_a_tenant_resumes_only_what_it_has_cancelled(box):
+    site = Hosted(box)
+    box.start(config=site.config())
+    tenant, cli = Admin(box.dashboard, token=site.sign_up().secret), Cli(box)
+
+    def change(action):
+        return tenant.request("POST", CAMPAIGNS, json.dumps({"action": action, "campaign": "own"}))[0]
+
+    def submit():
+        return site.mailgun("own@dest.example", ("h:X-Campaign", "own")), site.sendgrid(
+            "own@dest.example", batch_id="own"
+        )
+
+    assert [answer[0] for answer in submit()] == [200, 202]
+    assert change("cancel") == 200
+    assert all(answer[0] == 400 and "is cancelled" in str(answer[1]) for answer in submit()), submit()
+    assert change("resume") == 200
+    cli.ok("campaign", "suspend", "own", "--tenant", "shop", "--reason", "a private note")
+    assert [change(action) for action in ("resume", "cancel", "resume")] == [403, 200, 403]
+    assert [set(c["suspension"]) for c in tenant.get(CAMPAIGNS)["campaigns"]] == [{"since_ms", "until_ms"}]
+    cli.ok("campaign", "resume", "own")
+    assert [answer[0] for answer in submit()] == [200, 202]
 
 
 def test_a_provider_behind_a_relay_cannot_be_suspended(box):
