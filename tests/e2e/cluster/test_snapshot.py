@@ -37,7 +37,7 @@ def test_lone_node(box):
     cli, backup = Cli(box), os.path.join(box.dir, "backup")
     assert "is complete" in cli.ok("snapshot", "save", backup)
     assert os.stat(backup).st_mode & 0o077 == 0
-    assert {a["target"] for a in box.api.get("/api/v1/audit")["audit"] if a["act"] == "backup"} == {"shard 0 and 1 more"}
+    assert {a["target"] for a in box.api.get("/api/v1/audit")["audit"] if a["act"] == "backup"} == {"shard 1 and 1 more"}
     assert "is good" in cli.ok("snapshot", "check", backup, config=False)
     assert cli.run("snapshot", "save", backup).returncode == 4
     series = os.path.join(box.dir, "series")

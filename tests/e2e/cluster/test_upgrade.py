@@ -162,6 +162,25 @@ def test_commands_of_both_versions(cluster):
             assert [run(command, "dest", verb, "other.example")["changed"] for verb in ("suspend", "resume")] == [1, 1]
 
 
+def test_the_audit_log_during_an_upgrade(cluster):
+    def reasons(name):
+        return [e["reason"] for e in cluster.admin(name).get("/api/v2/audit")["audit"]]
+
+    def add(name):
+        cluster.admin(name).post("/api/v2/suppressions", {"action": "add", "addresses": [f"{name}@dest.example"], "reason": name})
+
+    start(cluster, old=["queue-2", "queue-3"], config={"suppression": {"enabled": True}})
+    for name in cluster.nodes:
+        add(name)
+    assert reasons("queue-1") == reasons("queue-2") == ["queue-3", "queue-2", "queue-1"]
+    cluster.wait_equal()
+    for name in ("queue-2", "queue-3"):
+        change(cluster, name)
+    wait_until(lambda: not any(os.path.exists(f"{cluster.data_of(n)}/queue/audit") for n in cluster.nodes), 120, "all is stored", advance=True)
+    cluster.kill("queue-3")
+    wait_until(lambda: reasons("queue-1") == ["queue-3", "queue-2", "queue-1"], 30, "the others have its line")
+
+
 @pytest.mark.advances_clock
 def test_limits_hold_during_an_upgrade(cluster):
     """Old and new schedulers lend each other a tenant's connections, and a quota or warm-up budget is not granted twice."""
