@@ -43,7 +43,7 @@ async function inSteps(body, progress) {
       Object.assign(cursor, step.cursor);
       Object.assign(sum.selection, step.selection);
       sum.missing_shards = [...new Set([...sum.missing_shards, ...(step.missing_shards ?? [])])];
-      sum.problem ||= step.problem || Object.values(step.node_errors ?? {})[0];
+      sum.problem ||= step.problem;
       if (!Object.values(cursor).some(Boolean)) return sum;
       progress(sum);
       if (before !== JSON.stringify(cursor)) advanced = Date.now();
@@ -71,7 +71,10 @@ function describe(verb, about, preview) {
 }
 
 function outcome(verb, preview, sum) {
-  const stopped = sum.failure?.message || gap(sum) || (sum.expired > 0 && 'the count is no longer valid'),
+  const stopped =
+      (sum.failure && `A step has failed: ${sum.failure.message}`) ||
+      gap(sum) ||
+      (sum.expired > 0 && 'The count is no longer valid'),
     rest = preview.matched - sum.changed - sum.busy - sum.ending - sum.too_soon;
   return [
     sum.changed > 0
@@ -83,7 +86,7 @@ function outcome(verb, preview, sum) {
     sum.too_soon > 0 && `Skipped ${plural(sum.too_soon, 'message')} whose last attempt is too recent.`,
     !stopped && rest > 0 && `${plural(rest, 'message')} had left the queue or needed no change.`,
     sum.problem && `${sum.problem}.`,
-    stopped && `The action is incomplete (${stopped.replace(/\.$/, '')}). Repeat it to see what is left.`,
+    stopped && `${stopped.replace(/\.$/, '')}, so the action is incomplete. Repeat it to see what is left.`,
   ];
 }
 

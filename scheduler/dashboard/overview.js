@@ -30,12 +30,12 @@ function drawStrip(status, flow) {
   const part = key => tried > 0 ? rate(100 * rates[key] / tried) : '0';
   const safe = commit_us / 1000, due = queue.due_ms, going = queue.ready + queue.inflight, held = queue.held;
   const lack = gap(status), queued = lack ? atLeast : exactly;
-  const flowing = flow.incomplete?.includes(flow.samples.length - 1) ? atLeast : exactly;
+  const flowing = flow.incomplete?.includes(flow.samples.length - 1) ? atLeast : exactly, unknown = flowing === atLeast && !tried;
   $('strip').replaceChildren(
     tile('Health', [trouble ? 'Degraded' : 'Good'], trouble || `${plural(state.nodes.length, 'scheduler')}, all roles up`, '#/cluster', trouble ? 'red' : 'good'),
     tile('Accepted', flowing(rates.accepted, rate(rates.accepted), '/s'), safe > 0 ? `commit p99 ${amount(safe).join(' ')}` : ''),
-    tile('Delivered', flowing(rates.delivered, rate(rates.delivered), '/s'), `${part('failed')}% bounced`),
-    tile('Deferred', flowing === atLeast && !tried ? ['Unknown'] : [part('deferred'), '%'], 'of delivery attempts', '#/events'),
+    tile('Delivered', flowing(rates.delivered, rate(rates.delivered), '/s'), unknown ? '' : `${part('failed')}% bounced`),
+    tile('Deferred', unknown ? ['Unknown'] : [part('deferred'), '%'], 'of delivery attempts', '#/events'),
     tile('In the queue', queued(queue.messages, number(queue.messages)), lack || `${bytes(queue.bytes)}${held > 0 ? `, ${number(held)} held` : ''}`, '#/messages'),
     tile('Due now', queued(going, number(going)), due >= 1000 ? `longest wait ${amount(due).join(' ')}` : lack ? '' : 'none overdue'));
 }
@@ -86,7 +86,7 @@ export function drawChart(pick) {
   chart.update();
   const b = out[at], when = pick === undefined || pick === out.length - 1 ? `Last ${seconds < 60 ? `${seconds} s` : 'minute'}` : `${span((out.length - 1 - pick) * seconds * 1000)} ago`;
   $('flow-incomplete').hidden = incomplete.size === 0;
-  $('flow-read').textContent = at < first ? `${when}: unknown` : `${when}: ${incomplete.has(at) ? 'at least ' : ''}${number(b[0])} accepted, ${number(b[1])} delivered, ${number(b[2])} deferred, ${number(b[3])} bounced, ${number(b[4])} in the queue`;
+  $('flow-read').textContent = at < first || incomplete.has(at) && !b.some(Boolean) ? `${when}: unknown` : `${when}: ${incomplete.has(at) ? 'at least ' : ''}${number(b[0])} accepted, ${number(b[1])} delivered, ${number(b[2])} deferred, ${number(b[3])} bounced, ${number(b[4])} in the queue`;
 }
 
 /* Least to most patient: within 5 min, 20 min, 3 h, longer. */

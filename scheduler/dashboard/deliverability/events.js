@@ -112,9 +112,7 @@ export async function messagesBehind(view, covered) {
     h(
       'p',
       { class: 'read' },
-      reports
-        ? `all reports received since ${when(from)}, including repeats`
-        : `${when(from)} to ${when(to)}, newest first`,
+      reports ? `all reports received since ${when(from)}` : `${when(from)} to ${when(to)}, newest first`,
     ),
     pattern && h('p', { class: 'fact reply' }, pattern),
     list,

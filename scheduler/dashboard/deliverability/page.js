@@ -167,7 +167,7 @@ async function figures(view, answer) {
   /* Somewhere a back-off is nearly always in force: on the overview they would cover the charts. */
   const plots = curves(view, answer, filtered ? backoffs : []);
   return [
-    totals(view, answer.total),
+    totals(view, answer),
     findings(view, answer),
     progress,
     plan,

@@ -35,7 +35,8 @@ export const figuresButton = (view, name, more) =>
     return call(view.path('stats', { ...more, format: 'csv' }));
   });
 
-export function totals(view, f) {
+export function totals(view, answer) {
+  const f = answer.total;
   const tile = (name, events, figure, below, kind) =>
     h(
       'div',
@@ -64,7 +65,7 @@ export function totals(view, f) {
         'div',
         { id: 'waiting', class: heldBack(RATES.deferred, f) > 0 && standing(RATES.deferred, f) },
         h('dt', {}, 'Waiting now'),
-        h('dd', {}, large(f.waiting)),
+        h('dd', {}, answer.behind || gap(answer) ? 'Unknown' : large(f.waiting)),
         h(
           'dd',
           { class: 'note' },

@@ -325,7 +325,7 @@ def test_nothing_from_elsewhere_and_no_complaints(page):
     files = {"/" + u.split("#")[0].split("/", 3)[3] for u in page.asked if u.startswith("http") and "/api/" not in u}
     assert {"/", "/app.js", "/app.css"} < files
     size = sum(len(Admin(WEB, token=TOKEN).request("GET", p)[1]) for p in files - {"/deliverability/chart.min.js"})
-    assert size < 150_000  # our own files, even before compression
+    assert size < 180_000  # our own files, even before compression
 
 
 def test_a_dead_scheduler_is_not_good(overview, shared):

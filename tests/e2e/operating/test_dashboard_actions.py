@@ -107,10 +107,14 @@ def test_a_held_message_changes_only_when_that_is_confirmed(page, shared):
     page.shows("#result", "Deleted 1 message to 1 recipient.")
     page.close_drawer()
     page.has_rows("#found", 1)
+    shared.submit("free@held.example")
+    page.press("#bulk [data-dest=release]")
+    page.shows("#confirm", "Release 1 message to 1 recipient?")
+    page.close_drawer()
     page.choose(right)
     page.press("#drawer [data-dest=release]")
     assert page.confirm() == "Released 1 message to 1 recipient."
-    assert there.gets() == ["right"]
+    assert there.gets() == ["free", "right"]
 
 
 def test_delete_all_takes_what_it_has_counted(page, shared):

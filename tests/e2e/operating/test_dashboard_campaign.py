@@ -9,6 +9,7 @@ from harness import clock
 from harness.admin import TOKEN, TOKENS
 from harness.browser import chromium
 from harness.dashboard import PHONE, Dashboard
+from harness.feedback import SECRET, STRANGER, status
 from harness.ports import free_port
 from harness.smtp import mail
 from harness.wait import wait_until
@@ -22,6 +23,7 @@ WEB = f"127.0.0.1:{free_port()}"
 CONFIG = {
     "admin": {"dashboard": WEB, "tokens": TOKENS},
     "statistics": {"enabled": True},
+    "feedback": {"keys": [{"secret": SECRET}], "verp": {"classes": ["bulk"], "domain": "bounces.src.example"}},
     "timing": {"future_release": True},
 }
 
@@ -107,6 +109,17 @@ def test_resume_is_for_one_tenant(page, shared):
     page.shows("#progress", "north", "south suspended")
     page.fits("campaign-of-two")
     assert not shared.sink.all("south@dest.example") and len(shared.messages(tenant="south")) == 1
+
+
+def test_a_repeated_report_is_exported_once(page, shared):
+    shared.submit("moved@dest.example", mail(extra="X-Campaign: reported\r\nX-Class: bulk\r\n"))
+    return_path = shared.sink.one("moved@dest.example").sender
+    for _ in range(2):
+        shared.submit(return_path, status("moved@dest.example", "failed", "5.1.6"), sender="", source=STRANGER)
+    wait_until(lambda: len(shared.api.get("/api/v2/log/search", event="bounced_later")["events"]) == 2, 60)
+    page.visit(WEB, "deliverability?campaign=reported", TOKEN)
+    _, rows = page.download("#progress .csv", shared.dir)
+    assert [row["recipient"] for row in rows] == ["moved@dest.example"]
 
 
 def start_campaign(box, readers, **config):
