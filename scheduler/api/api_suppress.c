@@ -442,15 +442,18 @@ static bool on_removable(void *data, const struct mail_suppression *found)
     bool inherited = is_of_earlier_holder(c, &e);
     if (inherited && c->caller.len > 0)
         return true;
-    c->n_opt_outs += is_unnamed_opt_out(c, &e) && covers(c, &c->wish, &e);
-    if (is_spared(c, &e))
+    if (is_unnamed_opt_out(c, &e) && covers(c, &c->wish, &e)) {
+        c->n_opt_outs++;
+        return true;
+    }
+    if (c->by_operator && is_spared(c, &e))
         return true;
     bool of_tenant = c->wish.tenant.len == 0 || have_one_list(c, e.tenant, c->wish.tenant);
     bool meant = c->by_operator ? covers(c, &e, &c->wish) : covers(c, &c->wish, &e);
     if (c->exact)
         meant = pr_slice_eq(e.tenant, c->wish.tenant) && pr_slice_ieq(e.list, c->wish.list);
     enum mail_authority over = authority_over(&e, c->authority, c->config->customers.self_service);
-    if (!meant || !pr_mail_suppression_yields(&e, over)) {
+    if (!meant || is_spared(c, &e) || !pr_mail_suppression_yields(&e, over)) {
         c->n_left += (of_tenant || e.tenant.len == 0) && (c->wish.list.len == 0 || e.list.len == 0 || pr_slice_ieq(e.list, c->wish.list));
         return true;
     }

@@ -34,19 +34,28 @@ int cli_confirm_tenant(const struct cli *c, struct api *a)
     if (!cli_has(c, CLI_TENANT) || cli_has(c, CLI_NEW_NAME))
         return CLI_OK;
     int code = ask_about(a, c->values[CLI_TENANT], NULL, &problem);
-    if (problem.len > 0)
+    if (code != CLI_OK)
+        cli_note("--tenant could not be checked: try again, or add --new-name if it is spelt correctly");
+    else if (problem.len > 0)
         code = cli_confirm_new_name(pr_buf_cstr(&problem));
     pr_buf_fini(&problem);
     return code;
+}
+
+static bool takes(const struct cli *c, enum cli_option option)
+{
+    for (const enum cli_option *o = c->command->options; o != NULL && *o != CLI_OPTION_NR; o++)
+        if (*o == option)
+            return true;
+    return false;
 }
 
 /* Those that can make a new name have been checked by the server, and one that follows events may wait for it. */
 static bool searches_by_name(const struct cli *c)
 {
     const enum cli_group g = c->command->group;
-    for (const enum cli_option *o = c->command->options; o != NULL && *o != CLI_OPTION_NR; o++)
-        if (*o == CLI_NEW_NAME)
-            return false;
+    if (takes(c, CLI_NEW_NAME))
+        return false;
     return (cli_has(c, CLI_TENANT) || cli_has(c, CLI_CAMPAIGN)) && !cli_has(c, CLI_FOLLOW) &&
            (g == CLI_QUEUE || g == CLI_SHAPING || g == CLI_SUPPRESSION || g == CLI_EVENTS ||
             strcmp(c->command->noun, "stats") == 0);
@@ -56,7 +65,8 @@ int cli_check_searched_names(const struct cli *c, int code)
 {
     struct api a = {0};
     struct pr_buf problem = {0};
-    if ((code != CLI_OK && code != CLI_NOTHING) || !searches_by_name(c))
+    const bool may_be_empty = code == CLI_NOTHING || (code == CLI_OK && !takes(c, CLI_DRY_RUN));
+    if (!may_be_empty || !searches_by_name(c))
         return code;
     if (cli_api_init(&a, c) == CLI_OK) {
         a.quiet = true;

@@ -42,8 +42,15 @@ def test_each_limit_keeps_room_for_transactional_mail(service, limit):
     assert t.send("json", ["code@dest.example"], urgent=True) == "ok", t.answer
     wait_until(lambda: t.call("GET", "log", event="limit_reached")["events"], 30, "the notice")
     if "queue_messages" in limit:  # one shard warns, when it gets mail
-        wait_until(lambda: t.send("json", ["code@dest.example"], urgent=True)
-                   and t.call("GET", "log", event="limit_near")["events"], 30, "a warning", poll=0.2)
+        wait_until(
+            lambda: (
+                t.send("json", ["code@dest.example"], urgent=True)
+                and t.call("GET", "log", event="limit_near")["events"]
+            ),
+            30,
+            "a warning",
+            poll=0.2,
+        )
 
     assert not {e["event"] for e in t.call("GET", "log")["events"]} & {"refused", "limit_near", "limit_reached"}
 
@@ -204,7 +211,8 @@ def test_warnings_and_the_audit_list_after_a_restart(service):
     service.api.add_tenant("trial")
     assert "no limit" in cli.run("tenant", "set", "trial", "monthly_quota=0").stderr
     for name in ("trial", "trail"):
-        said = cli.run("tenant", "suspend", name, "--for", "1h", "--reason", "unpaid")
-        assert said.returncode == 0 and ("spelling" in said.stderr) == (name == "trail")
+        words = ("tenant", "suspend", name, "--for", "1h", "--reason", "unpaid")
+        assert cli.run_once(*words).returncode == (4 if name == "trail" else 0)
+    cli.ok(*words, "--new-name")
     service.box.restart("scheduler")
     assert cli.ok("audit").count("unpaid") == 2

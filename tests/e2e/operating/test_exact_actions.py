@@ -270,6 +270,19 @@ def test_a_recipient_on_hold_outlives_the_others(b):
     b.receiver.sink.one("ann@a.example")
 
 
+def test_single_recipients_wait_for_the_upgrade():
+    with contextlib.closing(Box("rollback", {**CONFIG, "rollback_to": "0.6.0"})) as b:
+        b.start()
+        Receiver(b)
+        id_ = b.submit(["ann@a.example", "bob@b.example"])
+        settle(b.api)
+        for action in ("hold", "delete", "requeue"):
+            r = Cli(b).run("msg", action, "--domain", "a.example", "--yes")
+            assert r.returncode == 7 and "rollback_to" in r.stderr
+        Cli(b).ok("msg", "bounce", "--domain", "a.example", "--yes")
+        assert waiting(b.api) == {(id_, "bob@b.example"): False}
+
+
 # ---- the command
 
 

@@ -89,8 +89,7 @@ def test_forms(shared, cli):
     assert one["accepted"] and one["rules"] is not None
 
 
-def test_acts_are_on_whole_messages(shared, cli):
-    """Chosen by one recipient, a message is changed for all of them: that is said before."""
+def test_a_redirected_recipient_is_found(shared, cli):
     cli.ok("dest", "suspend", "two.example")
     shared.submit(["old@two.example", "other@two.example"])
     r = cli.run("msg", "redirect", "--recipient", "old@two.example", "--to", "new@two.example", "--dry-run")
@@ -101,8 +100,11 @@ def test_acts_are_on_whole_messages(shared, cli):
     if shared.config.get("events") == OFF:
         assert new == old  # it came in when it did
     else:
-        assert old["state"] == "deleted"
-        assert new == {**old, "recipients": ["new@two.example"], "state": "queued", "reply": ""}
+        assert new["id"] == old["id"] and new["state"] == "queued" and "new@two.example" in new["recipients"]
+        outcomes = {row["recipient"]: row["outcome"] for row in cli.json("msg", "find", "old@two.example")["mail"]}
+        assert outcomes == {"old@two.example": "deleted", "new@two.example": "queued"}
+    listed, = cli.lines("queue", "list", "--domain", "two.example")
+    assert [r["address"] for r in listed["recipients"] if r["status"] == "pending"] == ["other@two.example", "new@two.example"]
     r = cli.run("msg", "hold", "--domain", "two.example", "--dry-run")
     assert r.returncode == 0 and "other recipient" not in r.stderr, r
 

@@ -222,7 +222,7 @@ static int tell(const struct cli *c, const struct changing *x, const char *done)
         cli_note("unsubscribes and complaints that stay: %llu. To lift one, name its --cause and --tenant: see "
                  "`postrider suppress show ADDRESS`", (unsigned long long)x->opt_outs);
     if (x->left > 0)
-        cli_note("an entry for all tenants or all lists still stops this mail: see `postrider suppress show ADDRESS`");
+        cli_note("another entry still stops this mail: see `postrider suppress show ADDRESS`");
     return code != CLI_OK ? code : x->changed == 0 ? (x->bad > 0 ? CLI_FAILED : CLI_NOTHING) : x->bad > 0 ? CLI_PARTIAL : CLI_OK;
 }
 
