@@ -150,6 +150,7 @@ def requests_about(t):
         "GET events": ["events?node=*&after=0"],
         "GET events/stream": [],  # it has a test of its own
         "GET wait": [],  # likewise
+        "GET names": [],  # likewise
         "GET log": ["log", f"log?tenant={t.name}", f"log?tenant=&tenant={t.name}", "log?shards=3"],
         "GET log/search": [f"log/search?id={t.delivered}", "log/search?domain=dest.example&shards=3"],
         "GET mail": [f"mail?recipient={t.word}@dest.example", f"mail?recipient={address}&tenant={t.name}"],
@@ -194,7 +195,7 @@ def requests_about(t):
 
 def routes_of(document, api="/api/v2/"):
     for path, methods in document["paths"].items():
-        if api == "/api/v1/" and path in ("/api/v2/mail", "/api/v2/revision"):
+        if api == "/api/v1/" and path in ("/api/v2/mail", "/api/v2/revision", "/api/v2/caller"):
             continue
         for method, operation in methods.items():
             yield method.upper(), path.replace("/api/v2/", api), operation
@@ -216,6 +217,14 @@ def test_a_credential_that_sends_reads_no_content(c):
             assert t.call("GET", f"/api/v2/messages/{t.waiting}/content", None, node, secret)[0] == status
             found = json.loads(t.call("GET", f"/api/v2/mail?recipient={t.word}@dest.example", None, node, secret)[1])
             assert {m["subject"] for m in found["mail"]} == {subject}
+
+
+def test_a_tenant_learns_no_other_names(c):
+    for tenant, known in ((c.acme, True), (c.other, False)):
+        status, said = tenant.call("GET", f"/api/v2/names?campaign={c.acme.word}")
+        assert (status, json.loads(said)["known"]) == (200, known)
+    for query in (f"campaign={c.acme.word[:-1]}", "tenant=acm"):
+        assert not c.acme.shows_in(c.other.call("GET", f"/api/v2/names?{query}")[1])
 
 
 def test_a_tenant_learns_only_why_its_own_mail_waits(c):

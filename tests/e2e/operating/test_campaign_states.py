@@ -188,12 +188,13 @@ def test_a_running_campaign_send_stops(box):
 
 
 def test_a_tenant_resumes_only_what_it_has_cancelled(box):
-    site = Hosted(box)
-    box.start(config=site.config())
-    tenant, cli = Admin(box.dashboard, token=site.sign_up().secret), Cli(box)
+    site, address = Hosted(box), f"127.0.0.1:{free_port()}"
+    box.start(config=site.config({"admin": {"dashboard": address}}))
+    tenant, cli = Admin(address, token=site.sign_up().secret), Cli(box)
 
     def change(action):
-        return tenant.request("POST", CAMPAIGNS, json.dumps({"action": action, "campaign": "own"}))[0]
+        body = json.dumps({"action": action, "campaign": "own"})
+        return tenant.request("POST", CAMPAIGNS, body, {"Content-Type": "application/json"})[0]
 
     def submit():
         return site.mailgun("own@dest.example", ("h:X-Campaign", "own")), site.sendgrid(
