@@ -8,6 +8,7 @@ import pytest
 from harness import clock
 from harness.admin import TOKEN, TOKENS
 from harness.browser import chromium
+from harness.customers import Customers
 from harness.dashboard import PHONE, Dashboard
 from harness.feedback import SECRET, STRANGER, status
 from harness.ports import free_port
@@ -24,6 +25,7 @@ CONFIG = {
     "admin": {"dashboard": WEB, "tokens": TOKENS},
     "statistics": {"enabled": True},
     "feedback": {"keys": [{"secret": SECRET}], "verp": {"classes": ["bulk"], "domain": "bounces.src.example"}},
+    "customers": {"self_service": True},
     "timing": {"future_release": True},
 }
 
@@ -109,6 +111,23 @@ def test_resume_is_for_one_tenant(page, shared):
     page.shows("#progress", "north", "south suspended")
     page.fits("campaign-of-two")
     assert not shared.sink.all("south@dest.example") and len(shared.messages(tenant="south")) == 1
+
+
+def test_a_customer_cancels_its_own_campaign(page, shared):
+    secret = Customers(shared).add_tenant("customer")["credentials"][0]["secret"]
+    Customers(shared).verified_domain("customer", "customer.example")
+    for tenant in ("customer", "rival"):
+        sender = f"news@{tenant}.example"
+        content = mail(sender=sender, extra=f"X-Campaign: same\r\nX-Tenant: {tenant}\r\n")
+        shared.submit("ann@dest.example", content, sender, " HOLDFOR=3600")
+    page.visit(WEB, "campaigns", secret)
+    page.has_rows("#campaign-list", 1)
+    assert page.buttons("#campaign-list") == ["Cancel…"]
+    page.choose("cancel Campaign same of customer")
+    page.confirm()
+    page.shows("#campaign-list td:nth-child(2)", "cancelled")
+    page.fits("campaigns-of-customer")
+    wait_until(lambda: [m["tenant"] for m in shared.messages(campaign="same")] == ["rival"])
 
 
 def test_a_repeated_report_is_exported_once(page, shared):

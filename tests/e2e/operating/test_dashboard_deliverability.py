@@ -319,7 +319,7 @@ def test_nothing_to_show(page, shared):
     page.click("[data-dest=go]")
     page.js("for (const day of document.querySelectorAll('#drawer [type=date]')) day.value = '2001-01-01'")
     page.after(page.js, "document.querySelector('#drawer form:last-child').requestSubmit()")
-    assert (page.view()["from"], page.view()["to"]) == ("978307200", "978393600") and "No such mail" in page.text(
+    assert (page.view()["from"], page.view()["to"]) == ("978307200", "978393600") and "is known" in page.text(
         "#figures"
     )
     page.show(campaign="a", source="b")
