@@ -27,7 +27,7 @@ struct question {
     uint64_t msg_id;
     bool incomplete; /* some mail could not be counted */
     struct pr_bits missing;
-    uint64_t mixed;  /* rows that may be the campaign's */
+    uint64_t mixed; /* rows that may be the campaign's */
 };
 
 static struct pr_slice query(const struct question *q, const char *name)

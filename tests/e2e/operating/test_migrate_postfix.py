@@ -114,7 +114,8 @@ def test_the_report_has_all_that_postconf_lists(etc):
     assert [n for n, r in c.results.items() if r == "not_possible"] == ["confirm_delay_cleared"]
     assert [x.get("timeout") for x in c.config["ingress"]["listeners"]] == [None, "9s"]
     assert (c.code, c.results["mua"], c.results["biff"]) == (7, "carried_over", "not_needed")
-    assert c.config["delivery"] == {"tls": "opportunistic", "tls_ca_dir": "/etc/ssl/certs", "tls_required_header": False}
+    tls = {"tls": "opportunistic", "tls_ca_dir": "/etc/ssl/certs", "tls_required_header": False}
+    assert c.config["delivery"] == tls
     assert (c.config["queue"]["delay_warning"], c.config["rewrite"]["recipient_delimiter"]) == (0, "")
 
 
