@@ -308,7 +308,8 @@ static bool fits_quota_by_minute(const struct mail_throttle *t, uint32_t paused_
         return false;
     if (paused_ms > HICCUP_MS)
         return (t->for_volume || t->renewed) && t->round.ms > ROUND_MIN_MS;
-    if (!t->for_volume || t->state != THROTTLE_PAUSED || t->round.ms < MINUTE_MS - t->renewed * THROTTLE_REPORT_MS)
+    float earliest_ms = (float)(MINUTE_MS - t->renewed * THROTTLE_REPORT_MS);
+    if (!t->for_volume || t->state != THROTTLE_PAUSED || t->round.ms < earliest_ms)
         return false;
     bool steady = was_mailing(t) && measured(t, 0) / 3 * 2 < times_sixty(t->round.taken);
     return steady || (!t->renewed && paused_ms >= STEP_MIN_MS && t->round.taken >= 3 * SAMPLE);
@@ -325,7 +326,7 @@ static bool is_brief(const struct mail_throttle *t, uint32_t paused_ms)
 static bool fits_mean_by_minute(const struct mail_throttle *t, uint32_t before)
 {
     struct throttle_sample s = longest(t);
-    float expected = t->first_minute * s.ms / MINUTE_MS;
+    float expected = (float)t->first_minute * s.ms / MINUTE_MS;
     return t->first_minute >= 2 * SAMPLE && t->confirmed_ms == 0 && t->doublings == 0 &&
            before / 90 > t->first_minute && s.taken < 2 * SAMPLE && s.taken <= 1.5F * expected + EVIDENCE;
 }
