@@ -1,5 +1,5 @@
 # The postrider command; cli/README.md describes its layers.
-pr_layer(cli_base deploy/cli/base client conf daemon dns join mail sys table dep_jansson)
+pr_layer(cli_base deploy/cli/base charset client conf daemon dns join mail sys table dep_jansson)
 pr_layer(cli_client deploy/cli/client cli_base client conf http join json scheduler_merge dep_jansson)
 pr_layer(cli_check deploy/cli/check cli_base access auth bus checks client conf mail net replies rewrite sys table)
 pr_layer(cli_init deploy/cli/init cli_base cli_check conf dkim mail sender sys)

@@ -1,8 +1,7 @@
 /* reports.c - checks the settings for bounces and notices, and reads their templates. */
-#include <iconv.h>
-
-#include "common/base/alloc.h"
 #include "common/conf/reports.h"
+#include "common/base/alloc.h"
+#include "common/charset/charset.h"
 #include "common/conf/validate/check.h"
 #include "common/mail/address.h"
 #include "common/mail/dsn/dsn_template.h"
@@ -48,17 +47,7 @@ static bool to_utf8(struct pr_slice charset, struct pr_slice text, struct pr_buf
         pr_buf_add(out, text);
         return pr_utf8_valid(text);
     }
-    char *name = pr_strndup(charset.ptr, charset.len), *from = (char *)(uintptr_t)text.ptr;
-    iconv_t converter = iconv_open("UTF-8", name);
-    size_t left = text.len, room = text.len * 4;
-    pr_free(name);
-    if (converter == (iconv_t)-1)
-        return false;
-    char *to = pr_buf_reserve(out, room);
-    bool ok = iconv(converter, &from, &left, &to, &room) != (size_t)-1;
-    out->len += text.len * 4 - room;
-    (void)iconv_close(converter);
-    return ok;
+    return pr_charset_decode(charset, text, out) && pr_utf8_valid(pr_buf_slice(out));
 }
 
 static bool keep_utf8(const struct pr_config *c, struct pr_slice charset, struct pr_slice text, struct pr_slice *ret)

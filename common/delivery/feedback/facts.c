@@ -1,12 +1,10 @@
 #include "common/delivery/feedback/facts.h"
 
-#include <iconv.h>
-#include <stdio.h>
-
 #include "common/base/alloc.h"
 #include "common/base/arena.h"
 #include "common/base/scan.h"
 #include "common/base/text.h"
+#include "common/charset/charset.h"
 #include "common/delivery/feedback/report_internal.h"
 #include "common/mail/mime/header_rewrite.h"
 #include "common/mail/mime/word_decode.h"
@@ -57,22 +55,10 @@ void pr_feedback_facts(struct pr_slice content, struct feedback_facts *ret)
 static bool convert(struct pr_slice charset, struct pr_slice text, struct pr_buf *out)
 {
     static const char *const usual[] = {"iso-8859-", "windows-", "koi8-", "iso-2022-jp", "shift_jis", "euc-", "gb", "big5"};
-    char name[32], *from = (char *)(uintptr_t)text.ptr;
     bool known = false;
     for (size_t i = 0; i < PR_ARRAY_LEN(usual); i++)
         known |= pr_slice_istarts(charset, pr_slice_str(usual[i])) && pr_all_alnum(charset, "-_");
-    (void)snprintf(name, sizeof name, "%.*s", PR_SLICE_ARG(charset));
-    iconv_t converter = known ? iconv_open("UTF-8", name) : (iconv_t)-1;
-    if (converter == (iconv_t)-1)
-        return false;
-    size_t room = 4 * text.len + 4;
-    char *to = pr_buf_reserve(out, room);
-    bool ok = iconv(converter, &from, &text.len, &to, &room) != (size_t)-1 &&
-              iconv(converter, NULL, NULL, &to, &room) != (size_t)-1;
-    if (ok)
-        out->len = (size_t)(to - out->ptr);
-    (void)iconv_close(converter);
-    return ok;
+    return known && pr_charset_decode(charset, text, out);
 }
 
 struct pr_slice pr_feedback_subject(struct pr_slice written, struct pr_arena *arena)
@@ -81,10 +67,12 @@ struct pr_slice pr_feedback_subject(struct pr_slice written, struct pr_arena *ar
     struct pr_buf text = {0};
     if (written.len == 0)
         return written;
-    if (!pr_utf8_valid(written)) {
-        pr_mail_latin1_decode(pr_slice_head(written, READ_MAX), &text);
-        written = pr_arena_take(arena, &text);
-    }
     pr_mail_words_convert(pr_slice_head(written, READ_MAX), convert, &text);
+    for (struct pr_slice rest = pr_arena_take(arena, &text); rest.len > 0;) {
+        uint32_t code = 0xfffd; /* for a byte whose charset is not named */
+        size_t n = pr_utf8_first(rest, &code);
+        pr_text_char(&text, code);
+        rest = pr_slice_from(rest, PR_MAX(n, (size_t)1));
+    }
     return pr_utf8_head(pr_arena_take(arena, &text), KEPT_MAX);
 }

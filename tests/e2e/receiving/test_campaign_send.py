@@ -243,7 +243,7 @@ def test_the_search_finds_mail_whose_request_was_invalid(site, campaign):
 def test_the_search_decodes_subjects(site, campaign):
     texts = {"windows-1252": "5 € „ä“", "iso-8859-2": "Łódź", "koi8-r": "Привет", "iso-2022-jp": "こんにちは"}
     written = {text: Header(text, charset).encode().encode() for charset, text in texts.items()}
-    written["Grüße"] = "Grüße".encode("cp1252")
+    written["Gr\ufffd\ufffde"] = "Grüße".encode("cp1252")
     people = campaign.people(len(written))
     for to, subject in zip(people, written.values(), strict=True):
         site.box.submit(to, b"From: a@src.example\r\nSubject: " + subject + b"\r\n\r\na\r\n")
