@@ -24,15 +24,46 @@ struct hb_template {
     size_t n_texts; /* the pieces between its tags */
 };
 
+/* Begins the text with the line and column of `at`. */
+void pr_handlebars_error(struct pr_slice source, const char *at, struct hb_error *ret, const char *fmt, ...)
+    PR_PRINTF(4, 5);
+
 /* PR_EPARSE. */
 PR_MUST_USE int pr_handlebars_parse(struct pr_slice source, struct pr_arena *arena, struct hb_template *ret,
                                     struct hb_error *reterr);
+
+enum hb_use {
+    HB_PRINTED = 1,
+    HB_TESTED = 2,
+    HB_COMPARED = 4,
+    HB_AS_NUMBER = 8,
+    HB_AS_DATE = 16,
+    HB_ENTERED = 32, /* as a list or an object: by #each, or by a path that goes on */
+};
+
+struct hb_name {
+    struct pr_slice name;
+    enum hb_use use;
+    bool is_nested;        /* it is looked up in the value of #each or #with, and not among the template's values */
+    struct pr_slice other; /* the text that it is compared with, if the template gives one */
+    const char *at;        /* in the source */
+};
+
+/* Reports each use of a name, in all branches and in the order of the source. */
+void pr_handlebars_names(const struct hb_template *t, void (*on_name)(void *data, const struct hb_name *name),
+                         void *data);
+
+/* The value {"@text": "12,500", "@value": 12500} is written and compared as its text. Conditions, comparisons of
+ * numbers and formatDate read its value. */
+#define HB_CELL_TEXT "@text"
+#define HB_CELL_VALUE "@value"
 
 enum { HB_LAYERS = 2 };
 struct hb_input {
     const json_t *values[HB_LAYERS]; /* objects or NULL; a name has the first value that is not null */
     bool html;                       /* {{name}} is escaped */
     bool allow_missing;              /* {{name}} without a value writes nothing; a condition may always lack one */
+    bool as_mailgun;                 /* #each and #with see the names outside them; a list is written without commas */
     size_t max_bytes;
     /* The caller may supply a value that is missing (ptr NULL: it has none either), replace a value that is about to be
      * written, and take the numbered pieces between the tags in place of `out`, which it may then empty. */
@@ -42,7 +73,8 @@ struct hb_input {
     void *data;
 };
 
-/* Appends to `out`. PR_ENOTFOUND: a value is missing; PR_EINVAL: it has the wrong type; PR_ETOOBIG: steps or output. */
+/* Appends to `out`. PR_ENOTFOUND: a value is missing; PR_EINVAL: a helper cannot read it; PR_ETOOBIG: steps or output.
+ */
 PR_MUST_USE int pr_handlebars_render(const struct hb_template *t, const struct hb_input *in, struct pr_buf *out,
                                      struct hb_error *reterr);
 

@@ -19,12 +19,18 @@ static const struct helper {
     {"insert", HB_INSERT, 1, 2}, {"formatDate", HB_DATE, 2, 3},
 };
 
+struct open_block {
+    const struct hb_node *node;
+    const struct open_block *outer;
+};
+
 struct parser {
     struct hb_template *made;
     struct pr_arena *arena;
     struct hb_error *error;
     struct pr_slice rest;
     size_t n_nodes;
+    const struct open_block *open; /* those whose parameters are visible */
 };
 
 struct tag {
@@ -132,10 +138,23 @@ static int parse_quoted(struct parser *p, char close, struct pr_slice *ret)
     return 0;
 }
 
+/* Word processors and HTML editors change what is typed into a tag. */
+static int refuse_edited(struct parser *p)
+{
+    static const char *const quotes[] = {"“", "”", "„", "‘", "’", "‚", "«", "»", "‹", "›"};
+    for (size_t i = 0; i < PR_ARRAY_LEN(quotes); i++)
+        if (pr_slice_starts(p->rest, pr_slice_str(quotes[i])))
+            return FAIL(p, p->rest.ptr, "%s is a typographic quote; write a straight one, \"", quotes[i]);
+    if (next_is(p, "<&"))
+        return FAIL(p, p->rest.ptr, "there is HTML inside this tag; retype the tag in the source, without formatting");
+    return 0;
+}
+
 static int parse_path(struct parser *p, struct hb_node *n)
 {
     static const char *const origins[HB_THIS] = {"root", "index", "key", "first", "last"};
     bool more = true;
+    PR_TRY(refuse_edited(p));
     while (take(p, "../"))
         n->number++;
     if (n->number == 0 && take(p, "@")) {
@@ -158,6 +177,44 @@ static int parse_path(struct parser *p, struct hb_node *n)
     return 0;
 }
 
+/* A block's parameter hides a value of the same name, but not this.name or ../name. */
+static void find_parameter(const struct parser *p, struct hb_node *path)
+{
+    struct parser own = {.rest = path->text};
+    if (path->args == NULL || next_is(&own, ".@") || take_word(&own, "this"))
+        return;
+    for (const struct open_block *b = p->open; b != NULL && path->block == NULL; b = b->outer) {
+        bool is_item = pr_slice_eq(b->node->params[0], path->args->text);
+        if (is_item || pr_slice_eq(b->node->params[1], path->args->text)) {
+            path->block = b->node;
+            path->origin = is_item ? HB_THIS : HB_AT_KEY;
+            path->args = path->args->next;
+        }
+    }
+}
+
+static bool take_as(struct parser *p)
+{
+    struct parser ahead = *p;
+    bool found = take(&ahead, "as") && take_while(&ahead, pr_is_space).len > 0 && take(&ahead, "|");
+    p->rest = found ? ahead.rest : p->rest;
+    return found;
+}
+
+static int parse_parameters(struct parser *p, enum hb_kind kind, struct hb_node *n)
+{
+    size_t most = kind == HB_EACH ? 2 : kind == HB_WITH;
+    for (size_t i = 0; i < most; i++) {
+        (void)take_while(p, pr_is_space);
+        n->params[i] = take_while(p, is_name_char);
+    }
+    (void)take_while(p, pr_is_space);
+    if (n->params[0].len == 0 || !take(p, "|"))
+        return FAIL(p, p->rest.ptr, "write {{#each items as |item index|}} or {{#with user as |name|}}");
+    (void)take_while(p, pr_is_space);
+    return 0;
+}
+
 static int parse_call(struct parser *p, bool block, unsigned depth, struct hb_node **ret);
 
 static int parse_argument(struct parser *p, unsigned depth, struct hb_node **ret)
@@ -170,16 +227,19 @@ static int parse_argument(struct parser *p, unsigned depth, struct hb_node **ret
     struct hb_node *n = *ret;
     if (next_is(p, "\"'")) {
         n->literal.type = HB_STRING;
-        return parse_quoted(p, p->rest.ptr[0], &n->literal.text);
+        PR_TRY(parse_quoted(p, p->rest.ptr[0], &n->literal.text));
+        n->text = since(p, n->text.ptr);
+        return 0;
     }
     PR_TRY(parse_path(p, n));
     n->text = since(p, n->text.ptr);
     if (pr_has_word(PR_SLICE_LIT("true false"), n->text))
         n->literal = (struct hb_value){HB_BOOLEAN, .number = n->text.ptr[0] == 't', .text = n->text};
     else if (!isnan(pr_handlebars_number(n->text)))
-        n->literal = (struct hb_value){HB_NUMBER, .number = pr_handlebars_number(n->text)};
+        n->literal = (struct hb_value){HB_NUMBER, .number = pr_handlebars_number(n->text), .text = n->text};
     else if (!pr_has_word(PR_SLICE_LIT("null undefined"), n->text))
         n->kind = HB_PATH;
+    find_parameter(p, n);
     return 0;
 }
 
@@ -196,11 +256,18 @@ static int parse_call(struct parser *p, bool block, unsigned depth, struct hb_no
     while (h < end && !pr_slice_eq_str(n->text, h->name))
         h++;
     for (struct hb_node **next = &n->args; take_while(p, pr_is_space).len > 0 && !next_is(p, "~})"); n_args++) {
+        if (h < end && take_as(p)) {
+            PR_TRY(parse_parameters(p, h->kind, n));
+            break;
+        }
         PR_TRY(parse_argument(p, depth, next));
         next = &(*next)->next;
     }
-    if (n_args == 0 && !block)
+    PR_TRY(refuse_edited(p));
+    if (n_args == 0 && !block) {
+        find_parameter(p, n);
         return 0;
+    }
     if (h == end)
         return FAIL(p, n->text.ptr, "there is no helper \"%.*s\"; %s", HB_QUOTED(n->text),
                     block ? "use #if, #unless, #each or #with" : "write a name with spaces as {{[first name]}}");
@@ -311,16 +378,25 @@ static int parse_sequence(struct parser *p, unsigned depth, struct hb_node **nex
     }
 }
 
+static int parse_branch(struct parser *p, unsigned depth, struct hb_node *block, struct tag *ret)
+{
+    const struct open_block inner = {block, p->open};
+    p->open = &inner;
+    int rc = parse_sequence(p, depth, &block->then, ret);
+    p->open = inner.outer;
+    return rc;
+}
+
 static int parse_block(struct parser *p, const struct tag *open, unsigned depth)
 {
     struct pr_slice name = open->node->text;
     struct tag t, after_chained = {0};
-    PR_TRY(parse_sequence(p, depth, &open->node->then, &t));
+    PR_TRY(parse_branch(p, depth, open->node, &t));
     for (struct hb_node *n = open->node; n != NULL && t.kind == TAG_ELSE;) {
         struct hb_node *chained = n->otherwise = t.node;
         strip_around(p, &t, false);
         depth += chained != NULL;
-        PR_TRY(parse_sequence(p, depth, chained != NULL ? &chained->then : &n->otherwise, &t));
+        PR_TRY(chained != NULL ? parse_branch(p, depth, chained, &t) : parse_sequence(p, depth, &n->otherwise, &t));
         if (chained != NULL && n == open->node)
             after_chained = t;
         n = chained;

@@ -7,7 +7,7 @@
 #include "common/base/scan.h"
 #include "common/handlebars/tree.h"
 
-enum { BYTES_PER_STEP = 256, FORMAT_MAX = 200 };
+enum { BYTES_PER_STEP = 256 };
 
 struct rendering {
     const struct hb_template *template;
@@ -21,7 +21,9 @@ struct rendering {
 
 struct scope {
     struct hb_value of[HB_THIS + 1];
-    const struct scope *outer;
+    const struct scope *outer;   /* where ../ leads */
+    const struct scope *parent;  /* the same, but it skips no #with */
+    const struct hb_node *block; /* that has opened it */
 };
 
 static void fail(struct rendering *r, int rc, const struct hb_node *n, const char *problem)
@@ -51,19 +53,24 @@ static struct hb_value number(size_t n) { return (struct hb_value){HB_NUMBER, .n
 static struct hb_value string(struct pr_slice text) { return (struct hb_value){HB_STRING, .text = text}; }
 static struct hb_value boolean(bool b)
 {
-    return (struct hb_value){HB_BOOLEAN, b, pr_slice_str(b ? "true" : "false"), NULL};
+    return (struct hb_value){HB_BOOLEAN, b, .text = pr_slice_str(b ? "true" : "false")};
 }
 
 static struct hb_value value_of(json_t *j)
 {
-    if (json_is_string(j))
-        return string(pr_slice(json_string_value(j), json_string_length(j)));
+    json_t *meaning = json_object_get(j, HB_CELL_VALUE), *text = meaning != NULL ? json_object_get(j, HB_CELL_TEXT) : j;
+    if (json_is_string(text))
+        return (struct hb_value){HB_STRING, .text = {json_string_value(text), json_string_length(text)},
+                                 .meaning = meaning};
     if (json_is_boolean(j))
         return boolean(json_is_true(j));
     if (json_is_number(j))
         return (struct hb_value){HB_NUMBER, json_number_value(j), .json = j};
     return (struct hb_value){json_is_array(j) ? HB_LIST : json_is_object(j) ? HB_OBJECT : HB_MISSING, .json = j};
 }
+
+static struct hb_value meaning_of(struct hb_value v) { return v.meaning != NULL ? value_of(v.meaning) : v; }
+static bool is_empty(struct hb_value v) { return v.type == HB_MISSING || (v.type == HB_STRING && v.text.len == 0); }
 
 /* JavaScript counts a string in units of UTF-16. */
 static size_t length_of(struct hb_value v)
@@ -76,6 +83,7 @@ static size_t length_of(struct hb_value v)
 
 static bool is_true(struct hb_value v)
 {
+    v = meaning_of(v);
     return v.type == HB_STRING ? v.text.len > 0 : v.type == HB_OBJECT || v.number != 0 || json_array_size(v.json) > 0;
 }
 
@@ -83,7 +91,7 @@ static bool is_true(struct hb_value v)
 static struct pr_slice text_of(struct rendering *r, struct hb_value v)
 {
     char text[40];
-    if (v.type != HB_NUMBER)
+    if (v.type != HB_NUMBER || v.text.len > 0)
         return v.text;
     if (json_is_integer(v.json))
         return pr_arena_format(&r->arena, "%lld", (long long)json_integer_value(v.json));
@@ -109,10 +117,25 @@ static struct hb_value member_of(const struct rendering *r, struct hb_value v, s
     return found;
 }
 
-static struct hb_value follow(struct rendering *r, const struct hb_node *path, const struct scope *s)
+/* NULL: the path has too many ../ */
+static const struct scope *scope_of(struct rendering *r, const struct hb_node *path, const struct scope *s)
 {
+    bool climbs = r->in->as_mailgun && path->block == NULL && path->origin == HB_THIS && path->args != NULL;
+    while (path->block != NULL && s->block != path->block)
+        s = s->parent;
     for (size_t i = 0; s != NULL && i < path->number; i++)
         s = s->outer;
+    while (climbs && s != NULL && s->outer != NULL &&
+           step(r, path, path->args->text.len + s->of[HB_THIS].text.len, 0) &&
+           json_object_getn(s->of[HB_THIS].json, path->args->text.ptr, path->args->text.len) == NULL &&
+           member_of(r, s->of[HB_THIS], path->args->text).type == HB_MISSING)
+        s = s->outer;
+    return s;
+}
+
+static struct hb_value follow(struct rendering *r, const struct hb_node *path, const struct scope *s)
+{
+    s = scope_of(r, path, s);
     struct hb_value v = s == NULL ? value_of(NULL) : s->of[path->origin];
     for (const struct hb_node *n = path->args; n != NULL && step(r, path, n->text.len + v.text.len, 0); n = n->next)
         v = member_of(r, v, n->text);
@@ -132,7 +155,7 @@ static struct hb_value call_helper(struct rendering *r, const struct hb_node *n,
     struct hb_value v = evaluate(r, n->args, s);
     struct pr_slice second = text_of(r, evaluate(r, n->args->next, s));
     struct pr_buf date = {0};
-    bool empty = v.type == HB_MISSING || (v.type == HB_STRING && v.text.len == 0);
+    bool empty = is_empty(v);
     if (n->kind == HB_LENGTH)
         return number(length_of(v));
     if (n->kind == HB_INSERT)
@@ -140,10 +163,10 @@ static struct hb_value call_helper(struct rendering *r, const struct hb_node *n,
     if (empty)
         return v;
     r->steps += second.len;
-    if (second.len == 0 || second.len > FORMAT_MAX ||
-        !pr_handlebars_date(v, second, text_of(r, evaluate(r, n->args->next->next, s)), &date))
-        fail(r, PR_EINVAL, n,
-             " takes a time like 2027-01-04T09:00:00Z, a format, and optionally an offset like \"-0800\"");
+    const char *needed =
+        pr_handlebars_date(text_of(r, meaning_of(v)), second, text_of(r, evaluate(r, n->args->next->next, s)), &date);
+    if (needed != NULL)
+        fail(r, PR_EINVAL, n->args, pr_arena_printf(&r->arena, ": formatDate takes %s", needed));
     return string(pr_arena_take(&r->arena, &date));
 }
 
@@ -158,11 +181,52 @@ static struct hb_value evaluate(struct rendering *r, const struct hb_node *n, co
     return v;
 }
 
-static double number_of(struct hb_value v) { return v.type == HB_NUMBER ? v.number : pr_handlebars_number(v.text); }
+/* A spreadsheet has only strings, so "10" is greater than 9. */
+static double number_of(struct hb_value v)
+{
+    v = meaning_of(v);
+    return v.type == HB_NUMBER ? v.number : pr_handlebars_number(pr_slice_trim(v.text));
+}
 
-/* A spreadsheet has only strings, so 5 equals "5", and "10" is greater than 9. */
+/* Its sign is that of a - b; NaN if one of them is not a number. A double loses the last digits of a long number. */
+static double order_of(struct rendering *r, struct hb_value a, struct hb_value b)
+{
+    double x = number_of(a), y = number_of(b);
+    if (x != y || fabs(x) < 0x1p53)
+        return x - y;
+    struct pr_slice left = text_of(r, meaning_of(a)), right = text_of(r, meaning_of(b));
+    return x * (left.len != right.len ? (double)left.len - (double)right.len : pr_slice_cmp(left, right));
+}
+
+static struct hb_value number_argument(struct rendering *r, const struct hb_node *n, const struct scope *s)
+{
+    struct hb_value v = evaluate(r, n, s);
+    if (isnan(number_of(v)) && v.type != HB_MISSING && !(r->in->allow_missing && is_empty(v)))
+        fail(r, PR_EINVAL, n,
+             is_empty(v) ? " is empty, so it cannot be compared with a number; put the comparison inside #if"
+                         : " is not a number like 12500 or -3.5, so it cannot be compared with one");
+    return v;
+}
+
+/* Two strings are compared as text. Beside a number or a boolean, a string is read as one: "5.0" equals 5. */
+static bool are_equal(struct rendering *r, struct hb_value a, struct hb_value b)
+{
+    if (a.type >= HB_LIST || b.type >= HB_LIST)
+        return false;
+    if (a.type == HB_BOOLEAN || b.type == HB_BOOLEAN)
+        return pr_slice_ieq(text_of(r, meaning_of(a)), text_of(r, meaning_of(b)));
+    if (a.type == HB_NUMBER || b.type == HB_NUMBER)
+        return order_of(r, a, b) == 0 || pr_slice_eq(text_of(r, a), text_of(r, b));
+    return pr_slice_eq(a.text, b.text);
+}
+
 static bool holds(struct rendering *r, const struct hb_node *n, const struct scope *s)
 {
+    if (n->kind == HB_GREATER || n->kind == HB_LESS) {
+        struct hb_value left = number_argument(r, n->args, s);
+        double order = order_of(r, left, number_argument(r, n->args->next, s));
+        return n->kind == HB_GREATER ? order > 0 : order < 0;
+    }
     struct hb_value a = evaluate(r, n->args, s);
     if (n->kind == HB_IF || n->kind == HB_UNLESS)
         return is_true(a) == (n->kind == HB_IF);
@@ -172,11 +236,7 @@ static bool holds(struct rendering *r, const struct hb_node *n, const struct sco
             a = evaluate(r, arg, s);
         return is_true(a);
     }
-    struct hb_value b = evaluate(r, n->args->next, s);
-    if (n->kind == HB_GREATER || n->kind == HB_LESS)
-        return n->kind == HB_GREATER ? number_of(a) > number_of(b) : number_of(a) < number_of(b);
-    return (a.type < HB_LIST && b.type < HB_LIST && pr_slice_eq(text_of(r, a), text_of(r, b))) ==
-           (n->kind == HB_EQUALS);
+    return are_equal(r, a, evaluate(r, n->args->next, s)) == (n->kind == HB_EQUALS);
 }
 
 /* ---- output ---- */
@@ -208,7 +268,7 @@ static void write_value(struct rendering *r, const struct hb_node *n, struct hb_
         struct hb_value one = v.type == HB_LIST ? value_of(json_array_get(v.json, i)) : v;
         if (one.type >= HB_LIST)
             fail(r, PR_EINVAL, n, " is an object or a nested list; name one of its fields, or use #each");
-        if (i > 0)
+        if (i > 0 && !r->in->as_mailgun)
             write_text(r, n, PR_SLICE_LIT(","));
         write_text(r, n, text_of(r, one));
     }
@@ -228,8 +288,8 @@ static void render_each(struct rendering *r, const struct hb_node *n, const stru
     for (size_t i = 0; i < count && r->rc == 0; i++, it = json_object_iter_next(all, it)) {
         struct hb_value key = it != NULL ? string(pr_slice_str(json_object_iter_key(it))) : number(i);
         struct hb_value item = value_of(it != NULL ? json_object_iter_value(it) : json_array_get(all, i));
-        const struct scope inner = {{s->of[HB_AT_ROOT], number(i), key, boolean(i == 0), boolean(i + 1 == count), item},
-                                    s};
+        const struct scope inner = {
+            {s->of[HB_AT_ROOT], number(i), key, boolean(i == 0), boolean(i + 1 == count), item}, s, s, n};
         if (step(r, n, key.text.len, 0))
             render_nodes(r, n->then, &inner);
     }
@@ -243,6 +303,8 @@ static void render_with(struct rendering *r, const struct hb_node *n, const stru
     struct scope inner = *s;
     struct hb_value v = inner.of[HB_THIS] = evaluate(r, n->args, s);
     bool enters = is_true(v) || v.type == HB_NUMBER;
+    inner.parent = s;
+    inner.block = n;
     if (v.type < HB_LIST || v.type != s->of[HB_THIS].type || v.json != s->of[HB_THIS].json)
         inner.outer = s;
     render_nodes(r, enters ? n->then : n->otherwise, enters ? &inner : s);

@@ -30,6 +30,7 @@ struct hb_value {
     double number;        /* also of a boolean */
     struct pr_slice text; /* likewise */
     json_t *json;         /* NULL in the root, which has layers */
+    json_t *meaning;      /* of a string: its HB_CELL_VALUE, or NULL */
 };
 
 struct hb_node {
@@ -39,17 +40,18 @@ struct hb_node {
     enum hb_origin origin; /* of a path */
     size_t number;         /* of a text: its index; of a path: how often it has ../ */
     bool raw;
+    const struct hb_node *block; /* of a path: the one whose parameter it begins with, or NULL */
+    struct pr_slice params[2];   /* of a block: as |item key| */
     struct hb_value literal;
     struct hb_node *then, *otherwise, *next;
 };
 
-void pr_handlebars_error(struct pr_slice source, const char *at, struct hb_error *ret, const char *fmt, ...)
-    PR_PRINTF(4, 5);
 #define HB_QUOTED(text) PR_SLICE_ARG(pr_utf8_head(text, 60))
 
 /* NaN: it is not a decimal number. */
 double pr_handlebars_number(struct pr_slice text);
-/* False: the time or the offset cannot be read. */
-bool pr_handlebars_date(struct hb_value time, struct pr_slice format, struct pr_slice offset, struct pr_buf *out);
+/* Returns NULL, or what the helper needs in place of the argument that it cannot read. */
+const char *pr_handlebars_date(struct pr_slice time, struct pr_slice format, struct pr_slice offset,
+                               struct pr_buf *out);
 
 #endif
