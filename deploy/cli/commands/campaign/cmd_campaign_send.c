@@ -58,13 +58,16 @@ int cli_cmd_campaign_send(struct cli *c)
                                      .next = cli_mailing_next_reader,
                                      .settled = cli_mailing_on_sent,
                                      .data = &m};
-    int code = cli_mailing_write_head(&m, stored, &head);
-    if (code == CLI_OK)
-        code = cli_readers_open(&m.readers, c->args[1], stored ? NULL : pr_buf_cstr(&head));
-    if (code == CLI_OK && m.posting.url == NULL)
-        code = cli_api_init(&m.api, c);
+    int code = m.posting.url == NULL ? cli_api_init(&m.api, c) : CLI_OK;
     if (code == CLI_OK && m.posting.url == NULL)
         code = cli_confirm_tenant(c, &m.api);
+    if (code == CLI_OK)
+        code = cli_letter_open(&m.letter, c, m.posting.url == NULL ? &m.api : NULL);
+    cli_mailing_write_head(&m, stored, &head);
+    if (code == CLI_OK)
+        code = cli_readers_open(&m.readers, c->args[1], stored ? NULL : pr_buf_cstr(&head));
+    if (code == CLI_OK && m.readers.peeked && m.readers.list.form != CLI_LIST_JSON)
+        code = cli_letter_check_names(&m.letter, m.readers.columns, true, c->args[1]);
     if (m.api.config != NULL)
         pr_buf_printf(&socket, "%s/inject.http", m.api.config->runtime_dir);
     m.posting.socket = pr_buf_cstr(&socket);
@@ -76,6 +79,7 @@ int cli_cmd_campaign_send(struct cli *c)
     if (m.checked != NULL)
         (void)fclose(m.checked);
     cli_readers_fini(&m.readers);
+    cli_letter_fini(&m.letter);
     cli_api_fini(&m.api);
     json_decref(m.domains);
     pr_buf_fini(&head);

@@ -59,7 +59,7 @@ struct pr_slice cli_link_scheme(struct pr_slice url)
 }
 
 /* A scheme of one letter is a drive. Editors encode the braces of a tag. */
-static bool is_local(struct pr_slice url)
+bool cli_link_is_local(struct pr_slice url)
 {
     static const char *const others[] = {"#", "//", "{{", "%7B%7B", "&#"};
     struct pr_slice scheme = cli_link_scheme(url);
@@ -143,6 +143,6 @@ bool cli_links_next(struct cli_links *w, struct cli_link *ret)
             found = read_attribute(w, ret);
     }
     ret->element = w->element;
-    ret->is_local = is_local(ret->url);
+    ret->is_local = cli_link_is_local(ret->url);
     return true;
 }

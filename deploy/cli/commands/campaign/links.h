@@ -24,5 +24,6 @@ struct cli_links {
 bool cli_links_next(struct cli_links *w, struct cli_link *ret);
 /* "https" for https://example.com; empty if the address has none. */
 struct pr_slice cli_link_scheme(struct pr_slice url);
+bool cli_link_is_local(struct pr_slice url);
 
 #endif

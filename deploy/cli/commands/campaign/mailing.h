@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "deploy/cli/client/api.h"
+#include "deploy/cli/commands/campaign/letter.h"
 #include "deploy/cli/commands/campaign/posting.h"
 #include "deploy/cli/commands/campaign/readers.h"
 
@@ -18,6 +19,7 @@ enum { CLI_PATIENCE_MS = 2 * 60 * 1000 };
 struct cli_mailing {
     const struct cli *c;
     struct api api; /* unused with --url */
+    struct cli_letter letter;
     struct cli_readers readers;
     struct cli_posting posting;
     pr_wall at;
@@ -32,12 +34,9 @@ struct cli_checked_line {
     size_t number, len;
 };
 
-/* letter.c */
-int cli_letter_add(const char *path, bool may_be_html, struct pr_buf *head);
-
 /* request.c */
 bool cli_mailing_parse_time(const char *text, pr_wall *ret);
-int cli_mailing_write_head(const struct cli_mailing *m, bool stored, struct pr_buf *out);
+void cli_mailing_write_head(const struct cli_mailing *m, bool stored, struct pr_buf *out);
 
 /* check.c */
 void cli_mailing_progress(struct cli_mailing *m, const char *what, size_t done, size_t all);

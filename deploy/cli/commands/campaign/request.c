@@ -27,7 +27,7 @@ bool cli_mailing_parse_time(const char *text, pr_wall *ret)
 }
 
 /* A test copy is not part of the campaign, and does not wait behind it. */
-int cli_mailing_write_head(const struct cli_mailing *m, bool stored, struct pr_buf *out)
+void cli_mailing_write_head(const struct cli_mailing *m, bool stored, struct pr_buf *out)
 {
     static const struct {
         enum cli_option option;
@@ -46,9 +46,6 @@ int cli_mailing_write_head(const struct cli_mailing *m, bool stored, struct pr_b
         pr_mail_time_format(m->at, out);
         pr_json_end_string(out, begin);
     }
-    int code = stored ? CLI_OK : cli_letter_add(c->args[2], true, out);
-    if (code == CLI_OK && cli_has(c, CLI_TEXT_FILE))
-        code = cli_letter_add(c->values[CLI_TEXT_FILE], false, out);
+    cli_letter_write(&m->letter, out);
     pr_json(out, J_CLOSE_OBJECT, J_END_LINE);
-    return code;
 }
