@@ -169,11 +169,7 @@ bool ing_inject_find_link(struct inject_request *r)
 
 struct pr_slice ing_inject_link_value(void *values, struct pr_slice name)
 {
-    struct inject_values *v = values;
-    struct pr_slice value = ing_inject_value(values, name);
-    if (value.len == 0 && pr_slice_iends(name, PR_SLICE_LIT("{{" INJECT_LINK_NAME)))
-        return pr_slice(NULL, 0); /* stray braces come before the link, and allow_missing would drop both */
-    return ing_inject_link_in_value(v, value);
+    return ing_inject_link_in_value(values, ing_inject_value(values, name));
 }
 
 struct pr_slice ing_inject_link_in_value(struct inject_values *v, struct pr_slice value)

@@ -15,6 +15,13 @@ static bool is_handlebars(struct pr_slice name)
            (rest.len > 0 && pr_has_word(PR_SLICE_LIT("insert formatDate"), word));
 }
 
+/* Such a name may run on to the next tag, and has the text between them. */
+static bool lacks_brace(struct pr_slice name)
+{
+    return pr_slice_find(name, '{') != SIZE_MAX || pr_slice_find(name, '}') != SIZE_MAX ||
+           pr_slice_find(pr_slice_strip(name), '\n') != SIZE_MAX;
+}
+
 struct pr_slice ing_inject_value(void *values, struct pr_slice name)
 {
     const struct inject_values *v = values;
@@ -23,7 +30,8 @@ struct pr_slice ing_inject_value(void *values, struct pr_slice name)
         found = json_object_getn(v->common, name.ptr, name.len);
     if (!json_is_string(found) && v->link && pr_slice_eq_str(name, INJECT_LINK_NAME))
         return PR_SLICE_LIT(INJECT_LINK);
-    if (!json_is_string(found) && v->allow_missing && !pr_slice_eq_str(name, INJECT_LINK_NAME) && !is_handlebars(name))
+    if (!json_is_string(found) && v->allow_missing && !pr_slice_eq_str(name, INJECT_LINK_NAME) &&
+        !is_handlebars(name) && !lacks_brace(name))
         return PR_SLICE_LIT("");
     return !json_is_string(found) ? pr_slice(NULL, 0) : inject_text_of(found);
 }
@@ -36,6 +44,10 @@ bool ing_inject_filled(struct inject_request *r, const char *where, int rc, stru
                                "%s: there is no substitution for " INJECT_LINK "; Postrider's own link needs "
                                "feedback.unsubscribe.url, and goes into text, html and List-Unsubscribe only",
                                where);
+    struct pr_slice line = pr_utf8_head(pr_slice_head(name, pr_slice_find(name, '\n')), 40);
+    if (rc == PR_ENOTFOUND && lacks_brace(name))
+        return ing_inject_fail(r, 422, "%s: the tag that begins {{%.*s lacks a closing brace", where,
+                               PR_SLICE_ARG(line));
     if (rc == PR_ENOTFOUND)
         return ing_inject_fail(r, 422, "%s: there is no substitution for {{%.*s}}%s", where,
                                (int)PR_MIN(name.len, (size_t)80), name.ptr,

@@ -1,6 +1,7 @@
 #include "common/mail/mime/compose.h"
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/base/text.h"
 #include "common/mail/dot.h"
 #include "common/mail/mime/header.h"
@@ -267,8 +268,13 @@ bool pr_mail_placeholder(struct pr_slice text, struct mail_placeholder *ret)
     bool raw = at + 2 < text.len && text.ptr[at + 2] == '{';
     struct pr_slice close = raw ? PR_SLICE_LIT("}}}") : PR_SLICE_LIT("}}"), after = pr_slice_from(text, at + close.len);
     size_t end = pr_slice_find_slice(after, close);
-    if (end == SIZE_MAX)
-        return false;
+    if (end == SIZE_MAX) {
+        end = pr_slice_find(after, '}');
+        if (end == SIZE_MAX || end == 0 || !pr_all_alnum(pr_slice_head(after, end), "_-. "))
+            return false;
+        *ret = (struct mail_placeholder){at, at + close.len + end + 1, pr_slice_head(after, end + 1), raw};
+        return true;
+    }
     *ret = (struct mail_placeholder){at, at + end + 2 * close.len, pr_slice_trim(pr_slice_head(after, end)), raw};
     return true;
 }

@@ -62,7 +62,7 @@ bool pr_mail_attachment_fits(const struct mail_attachment *a);
 /* True for a valid name of a field that the caller may add; false for the fields that this module writes. */
 bool pr_mail_field_free(struct pr_slice name);
 
-/* The first {{name}} or {{{name}}} of a template. */
+/* The first {{name}} or {{{name}}} of a template. In {{name}, which lacks a brace, the name is "name}". */
 struct mail_placeholder {
     size_t begin, end; /* with the braces */
     struct pr_slice name;
