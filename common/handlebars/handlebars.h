@@ -63,7 +63,7 @@ struct hb_input {
     const json_t *values[HB_LAYERS]; /* objects or NULL; a name has the first value that is not null */
     bool html;                       /* {{name}} is escaped */
     bool allow_missing;              /* {{name}} without a value writes nothing; a condition may always lack one */
-    bool as_mailgun;                 /* #each and #with see the names outside them; a list is written without commas */
+    bool as_mailgun;                 /* #each and #with see outer names, equality is textual, lists have no commas */
     size_t max_bytes;
     /* The caller may supply a value that is missing (ptr NULL: it has none either), replace a value that is about to be
      * written, and take the numbered pieces between the tags in place of `out`, which it may then empty. */

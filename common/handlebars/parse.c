@@ -306,6 +306,8 @@ static int parse_tag(struct parser *p, unsigned depth, struct tag *t)
         t->name = take_while(p, is_name_char);
     else if (t->kind == TAG_VALUE && !raw && take_word(p, "else"))
         t->kind = TAG_ELSE;
+    if (t->kind == TAG_ELSE && p->open != NULL)
+        p->open = p->open->outer; /* the condition of `else if` is outside the branch */
     (void)take_while(p, pr_is_space);
     if (t->kind != TAG_CLOSE && !(t->kind == TAG_ELSE && next_is(p, "~}"))) {
         PR_TRY(parse_call(p, t->kind != TAG_VALUE, depth, &t->node));

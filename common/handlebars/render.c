@@ -213,6 +213,8 @@ static bool are_equal(struct rendering *r, struct hb_value a, struct hb_value b)
 {
     if (a.type >= HB_LIST || b.type >= HB_LIST)
         return false;
+    if (r->in->as_mailgun)
+        return pr_slice_eq(text_of(r, a), text_of(r, b));
     if (a.type == HB_BOOLEAN || b.type == HB_BOOLEAN)
         return pr_slice_ieq(text_of(r, meaning_of(a)), text_of(r, meaning_of(b)));
     if (a.type == HB_NUMBER || b.type == HB_NUMBER)

@@ -31,7 +31,7 @@ struct ing_translation {
     bool batch;              /* it has several messages */
     struct pr_slice mailing; /* a client's name for a mailing in which nobody is meant to get two messages; or empty */
     json_t *keys;            /* of literals.h, kept for a stored template */
-    bool prefers_stored_subject;
+    bool prefers_stored_subject, renders_as_mailgun;
     struct pr_buf error;
 };
 void ing_translation_init(struct ing_translation *t);

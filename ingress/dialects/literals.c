@@ -10,6 +10,14 @@ enum { EFFORT_FREE = 16 << 20, EFFORT_PER_OCTET = 16, GROWTH_FREE = 1 << 20 };
 /* The name of a lone brace. Keys have numbers. */
 #define BRACE "brace"
 
+const struct ing_asm_tag ing_asm_tags[ING_ASM_TAG_NR] = {
+    {"<%asm_group_unsubscribe_raw_url%>", NULL},
+    {"<%asm_global_unsubscribe_raw_url%>", NULL},
+    {"<%asm_preferences_raw_url%>", NULL},
+    {"<%asm_group_unsubscribe_url%>", "Unsubscribe From This List"},
+    {"<%asm_global_unsubscribe_url%>", "Unsubscribe From All Emails"},
+    {"<%asm_preferences_url%>", "Manage Email Preferences"}};
+
 void ing_literals_init(struct ing_literals *l, struct ing_translation *t)
 {
     *l = (struct ing_literals){
@@ -101,6 +109,17 @@ static size_t match(struct ing_literals *l, struct pr_slice text)
     return 0;
 }
 
+/* NULL: the key stands for the address alone, as it does in an attribute. */
+static const char *words_of_link(struct pr_slice before, struct pr_slice key)
+{
+    if (pr_slice_iends(before, PR_SLICE_LIT("=\"")) || pr_slice_iends(before, PR_SLICE_LIT("='")))
+        return NULL;
+    for (size_t i = 0; i < ING_ASM_TAG_NR; i++)
+        if (pr_slice_eq_str(key, ing_asm_tags[i].key))
+            return ing_asm_tags[i].words;
+    return NULL;
+}
+
 static bool rewrite(struct ing_literals *l, struct pr_slice text, bool handlebars, struct pr_buf *out)
 {
     size_t copied = 0;
@@ -120,7 +139,12 @@ static bool rewrite(struct ing_literals *l, struct pr_slice text, bool handlebar
         }
         struct pr_slice name = brace ? PR_SLICE_LIT(BRACE) : name_of(l, pr_slice(text.ptr + at, n));
         pr_buf_append(out, text.ptr + copied, at - copied);
-        if (handlebars && !pr_slice_eq_str(name, "unsubscribe_url"))
+        bool is_link = pr_slice_eq_str(name, "unsubscribe_url");
+        const char *words =
+            is_link && l->in_html ? words_of_link(pr_slice_head(text, at), pr_slice(text.ptr + at, n)) : NULL;
+        if (words != NULL)
+            pr_buf_printf(out, "<a href=\"{{{unsubscribe_url}}}\">%s</a>", words);
+        else if (handlebars && !is_link)
             pr_buf_printf(out, "{{{[%c%.*s]}}}", ING_LITERAL_SIGN, PR_SLICE_ARG(name));
         else
             pr_buf_printf(out, "{{{%.*s}}}%s", PR_SLICE_ARG(name), query_of(pr_slice(text.ptr + at, n), name));
@@ -136,9 +160,9 @@ bool ing_literals_rewrite(struct ing_literals *l, struct pr_slice text, struct p
     return rewrite(l, text, false, out);
 }
 
-bool ing_literals_rewrite_stored(struct ing_translation *t, struct pr_slice *text, struct pr_arena *arena)
+bool ing_literals_rewrite_stored(struct ing_translation *t, struct pr_slice *text, bool html, struct pr_arena *arena)
 {
-    struct ing_literals l = {.t = t, .names = t->keys, .effort = EFFORT_FREE, .room = GROWTH_FREE};
+    struct ing_literals l = {.t = t, .names = t->keys, .in_html = html, .effort = EFFORT_FREE, .room = GROWTH_FREE};
     struct pr_buf out = {0};
     const char *key;
     json_t *name;
@@ -190,9 +214,10 @@ bool ing_literals_finish(struct ing_literals *l)
     json_array_foreach (json_object_get(request, "reply_to"), i, one)
         if (!rewrite_mailbox(l, one))
             return false;
-    return rewrite_header(l, request) && rewrite_mailbox(l, json_object_get(request, "from")) &&
-           rewrite_string(l, json_object_get(request, "text"), true) &&
-           rewrite_string(l, json_object_get(request, "html"), true);
+    bool ok = rewrite_header(l, request) && rewrite_mailbox(l, json_object_get(request, "from")) &&
+              rewrite_string(l, json_object_get(request, "text"), true);
+    l->in_html = true;
+    return ok && rewrite_string(l, json_object_get(request, "html"), true);
 }
 
 static struct pr_slice value_of(void *data, struct pr_slice name)

@@ -14,10 +14,17 @@
 enum { ING_LITERAL_MAX = 200, ING_LITERALS_MAX = 10000 };
 enum { ING_LITERAL_SIGN = '%' }; /* begins their names in Handlebars */
 
+/* SendGrid's keys for the unsubscribe link. In HTML, those with words become a whole link. */
+enum { ING_ASM_TAG_NR = 6 };
+extern const struct ing_asm_tag {
+    const char *key, *words;
+} ing_asm_tags[ING_ASM_TAG_NR];
+
 struct ing_literals {
     struct ing_translation *t;
     json_t *names; /* of the substitutions, by key */
     json_t *links; /* the keys that stand for our unsubscribe link */
+    bool in_html;  /* the text that is being rewritten */
     bool begins[UCHAR_MAX + 1], has_length[ING_LITERAL_MAX + 1];
     uint64_t effort; /* octets that may still be looked up */
     size_t room;     /* and by which the texts may still grow */
@@ -36,7 +43,7 @@ bool ing_literals_rewrite(struct ing_literals *l, struct pr_slice text, struct p
 /* Rewrites subject, content, header fields and the names of the authors, in the request and its entries. */
 bool ing_literals_finish(struct ing_literals *l);
 /* Rewrites a text of the stored template, after the translation. */
-bool ing_literals_rewrite_stored(struct ing_translation *t, struct pr_slice *text, struct pr_arena *arena);
+bool ing_literals_rewrite_stored(struct ing_translation *t, struct pr_slice *text, bool html, struct pr_arena *arena);
 /* Appends what the template becomes for an entry. False, without an error: it is longer than max. */
 bool ing_literals_fill(const struct ing_literals *l, const json_t *entry, struct pr_slice template, size_t max,
                        struct pr_buf *out);

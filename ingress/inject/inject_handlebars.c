@@ -97,6 +97,7 @@ static bool render(struct filling *f, const char *where, const struct hb_templat
     const struct hb_input in = {.values = {data_of(r, f->v->own), data_of(r, f->v->common)},
                                 .html = html,
                                 .allow_missing = r->allow_missing,
+                                .as_mailgun = r->as_mailgun,
                                 .max_bytes = max,
                                 .on_missing = on_missing,
                                 .on_value = on_value,

@@ -90,6 +90,7 @@ struct inject_request {
     bool templates;          /* there are substitutions: {{name}} stands for a value in every message */
     struct inject_handlebars *handlebars; /* NULL: the substitutions are plain */
     bool translated;         /* from a dialect */
+    bool as_mailgun;         /* see struct hb_input */
     bool fixed_subject;      /* no entry of `recipients` replaces it */
     bool in_fields;          /* also in header fields other than the subject */
     bool allow_missing;      /* a name without a value stands for nothing */

@@ -12,6 +12,7 @@ bool ing_mailgun_use_template(struct ing_translation *t, struct pr_slice name, s
     bool ok = ing_dialect_put(t, t->request, PR_SLICE_LIT("template"), pr_buf_slice(&label));
     pr_buf_fini(&label);
     pr_tree_put(t->request, "allow_missing", json_true());
+    t->renders_as_mailgun = true;
     json_object_foreach (headers, key, value)
         if (variables.len == 0 && pr_slice_ieq_str(pr_slice_str(key), "X-Mailgun-Variables")) {
             header = key;

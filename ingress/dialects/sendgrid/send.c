@@ -179,18 +179,16 @@ static bool add_link(struct ing_literals *l, const json_t *given)
 /* An unsubscribe group is a list, and each of SendGrid's links leads to our page for it. */
 static bool add_group(struct ing_literals *l, const json_t *group)
 {
-    static const char *const keys[] = {"<%asm_group_unsubscribe_raw_url%>", "<%asm_global_unsubscribe_raw_url%>",
-                                       "<%asm_preferences_raw_url%>"};
     json_t *request = l->t->request;
     if (!is_on(group))
         return true;
     bool ok = pr_tree_number(group, "group_id") > 0 || ing_dialect_fail(l->t, "asm.group_id must be a positive number");
     pr_tree_put(request, "list", json_sprintf("asm-%lld", (long long)pr_tree_number(group, "group_id")));
-    for (size_t i = 0; ok && i < PR_ARRAY_LEN(keys); i++)
-        ok = ing_literals_link(l, pr_slice_str(keys[i]));
+    for (size_t i = 0; ok && i < ING_ASM_TAG_NR; i++)
+        ok = ing_literals_link(l, pr_slice_str(ing_asm_tags[i].key));
     if (json_object_get(request, "template") != NULL) {
-        pr_tree_put(ing_dialect_data(request), "unsubscribe", json_string(keys[0]));
-        pr_tree_put(ing_dialect_data(request), "unsubscribe_preferences", json_string(keys[0]));
+        pr_tree_put(ing_dialect_data(request), "unsubscribe", json_string(ing_asm_tags[0].key));
+        pr_tree_put(ing_dialect_data(request), "unsubscribe_preferences", json_string(ing_asm_tags[0].key));
     }
     return ok;
 }

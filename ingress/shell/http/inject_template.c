@@ -11,7 +11,7 @@ static bool complete(struct delivery *d, struct pr_slice stored, bool replaces, 
         return true;
     *text = stored;
     d->template_bytes += stored.len;
-    return t == NULL || ing_literals_rewrite_stored(t, text, &d->request.arena) ||
+    return t == NULL || ing_literals_rewrite_stored(t, text, text == &d->request.compose.html, &d->request.arena) ||
            ing_inject_fail(&d->request, 422, "%s", pr_buf_cstr(&t->error));
 }
 
@@ -33,6 +33,7 @@ bool ing_inject_load_template(struct inject_request *r, struct pr_slice label)
     if (answer != CUST_FOUND)
         return ing_inject_fail(r, 503, "the template cannot be read now: try again");
     r->fixed_subject = t.subject.len > 0 && d->manner != NULL && d->manner->translation->prefers_stored_subject;
+    r->as_mailgun = d->manner != NULL && d->manner->translation->renders_as_mailgun;
     return complete(d, t.subject, r->fixed_subject, &r->compose.subject) &&
            complete(d, t.text, false, &r->compose.text) && complete(d, t.html, false, &r->compose.html);
 }

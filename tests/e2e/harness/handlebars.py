@@ -67,7 +67,9 @@ def values(draw, depth=2):
 
 def name(draw):
     path = draw.choice(NAMES + LOOP_NAMES)
-    return path if path.startswith(("@", "this", ".")) else draw.choice(["", "", "", "@root.", "../", "../../"]) + path
+    # After @root, handlebars.js ends a path at an empty string.
+    origins = ["", "", "", "../", "../../"] + ["@root."] * (path != "a.length")
+    return path if path.startswith(("@", "this", ".")) else draw.choice(origins) + path
 
 
 def tag(draw, inside, strips=True):
@@ -80,7 +82,8 @@ def block(draw, depth):
     helper, chained = draw.choice(["if", "unless", "each", "with"]), draw.choice([0, 0, 1, 2])
     choices = {"each": ["rows", "@root.rows", "words", "map", "a"], "with": ["user", "rows.[0]", "absent", "this"]}
     argument = draw.choice(choices.get(helper, [name(draw), name(draw), "map", "rows", "0", '"x"', "false"]))
-    text = tag(draw, f"#{helper} {argument}")
+    parameters = {"each": ["", "", " as |user|", " as | user b |"], "with": ["", " as |user|"]}.get(helper, [""])
+    text = tag(draw, f"#{helper} {argument}" + draw.choice(parameters))
     text += (
         template(draw, 0) + "{{this}}"
         if helper == "each" and argument in ("words", "map")

@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import random
+import re
 
 import pytest
 
@@ -67,6 +68,10 @@ def test_a_stream_obeys_conditions_and_names_bad_rows(site, fresh):
     ("members", "words"),
     [
         ({"syntax": None, "allow_missing": True, "text": BILL}, '"syntax": "handlebars"'),
+        ({"syntax": None, "allow_missing": True, "text": "Dear {{name},\nsee you on {{day}}."}, "{{name}, lacks a"),
+        ({"syntax": None, "allow_missing": True, "text": "{{a}}. Dear {{name}, goodbye"}, "lacks a closing brace"),
+        ({"syntax": None, "text": "{{{a}} and {{a}}"}, "lacks a closing brace"),
+        ({"text": "{{#greaterThan a.[0] 1}}x{{/greaterThan}}"}, "a.[0] is not a number"),
         ({"syntax": "jinja"}, "syntax must be"),
         ({"html": "<p>\n{{#if a}}"}, "html: line 2, column 1"),
         ({"subject": "{{/if}}"}, "subject: line 1, column 1"),
@@ -104,6 +109,27 @@ def test_sendgrid(site, fresh):
     site.unsubscribe(site.box.sink.one(fresh))
     (entry,) = wait_until(lambda: site.api.do("GET", "suppressions", address=fresh)["suppressions"], 30, "the entry")
     assert entry["list"] == "asm-7"
+
+
+@pytest.mark.parametrize("stored", [False, True])
+def test_sendgrid_makes_links_of_its_tags(site, fresh, stored):
+    texts = {"text": "<%asm_preferences_url%>", "html": "<p><%asm_group_unsubscribe_url%></p>"}
+    site.api.do("PUT", "templates/shop/d-2", texts)
+    content = [{"type": "text/plain", "value": texts["text"]}, {"type": "text/html", "value": texts["html"]}]
+    letter = {"template_id": "d-2", "content": None} if stored else {"content": content}
+    assert site.sendgrid(fresh, asm={"group_id": 7}, **letter)[0] == 202
+    message = arrived(site, fresh)
+    assert body_of(message).startswith(LINK)
+    assert re.fullmatch(f'<p><a href="{LINK}[^"]+">Unsubscribe From This List</a></p>', body_of(message, "html"))
+
+
+def test_only_mailgun_finds_outer_values_in_a_loop(site, fresh):
+    site.api.do("PUT", "templates/shop/d-3", {"subject": "s", "text": "{{#each items}}{{price}} {{unit}};{{/each}}"})
+    values = {"unit": "EUR", "items": [{"price": 1}, {"price": 2, "unit": "NOK"}]}
+    assert site.mailgun(f"m.{fresh}", ("template", "d-3"), ("t:variables", json.dumps(values)), ("text", ""))[0] == 200
+    assert body_of(arrived(site, f"m.{fresh}")) == "1 EUR;2 NOK;"
+    request = {"from": SENDER, "to": fresh, "template": "d-3", "substitutions": values}
+    assert "unit has no value" in refusal(site.app, request)
 
 
 @pytest.mark.parametrize("field", ["t:variables", "h:X-Mailgun-Variables"])

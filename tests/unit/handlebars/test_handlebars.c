@@ -105,6 +105,7 @@ static void test_scopes(void **state)
            "011 012 013 121 122 123 ");
     expect("{{#with ten as |shop|}}{{shop}}{{../shop}}{{/with}}{{#each absent as |shop|}}{{else}}{{shop}}{{/each}}",
            "10SS");
+    expect("{{#each absent as |shop|}}{{else with shop as |s|}}{{s}}{{/each}}", "S");
     expect("{{#if a as |b|}}{{/if}}", "!write {{#each items as");
     expect_as(true, "{{#each rows}}{{n}}{{ten}}{{insert shop '-'}} {{/each}}{{list}}", "110- 210S 123");
 }
