@@ -7,8 +7,6 @@
 #include "deploy/cli/commands/campaign/letter_file.h"
 #include "deploy/cli/commands/campaign/mailing.h"
 
-#define LINK_NAME "unsubscribe_url"
-
 enum { FAULTS_SHOWN = 20, QUOTED_MAX = 80, SUBJECT_MAX = 64 << 10 };
 
 static const char *const fields[] = {
@@ -54,11 +52,14 @@ static int check_content(const struct cli_letter *l)
     struct review r = {.said = json_object()};
     const struct cli_faults faults = {on_fault, &r};
     for (r.part = l->parts; r.part < l->parts + CLI_PART_NR; r.part++) {
-        bool html = r.part == &l->parts[CLI_PART_HTML];
-        cli_faults_of_tags(&faults, pr_buf_slice(&r.part->text), html);
-        if (html)
-            cli_faults_of_links(&faults, pr_buf_slice(&r.part->text), !r.part->is_stored);
+        if (r.part->origin != NULL)
+            cli_faults_of_tags(&faults, pr_buf_slice(&r.part->text), r.part == &l->parts[CLI_PART_HTML]);
     }
+    if (json_object_size(r.said) > 0)
+        cli_note("a column is written {{first_name}}, and the unsubscribe link {{" CLI_LINK_NAME "}}. To send "
+                 "something that only looks like a tag, put {{!}} inside it");
+    r.part = &l->parts[CLI_PART_HTML];
+    cli_faults_of_links(&faults, pr_buf_slice(&r.part->text), !r.part->is_stored);
     return end_review(&r);
 }
 
@@ -82,10 +83,10 @@ static void check_name(void *data, const struct hb_name *n)
     struct review *r = data;
     const json_t *column = json_object_getn(r->columns, n->name.ptr, n->name.len);
     const char *problem = NULL;
-    if (pr_slice_eq_str(n->name, LINK_NAME) || (n->is_nested && !r->is_flat))
+    if (pr_slice_eq_str(n->name, CLI_LINK_NAME) || (n->is_nested && !r->is_flat))
         return;
     if (column == NULL && pr_slice_istarts(n->name, PR_SLICE_LIT("unsub")))
-        problem = "is not a column. The unsubscribe link is {{" LINK_NAME "}}";
+        problem = "is not a column. The unsubscribe link is {{" CLI_LINK_NAME "}}";
     else if (column == NULL)
         problem = "is not a column";
     else if (json_is_null(column))
@@ -194,6 +195,7 @@ static int parse(struct cli_letter *l, bool is_known)
         if (is_known)
             pr_handlebars_names(&part->parsed, add_name, l);
     }
+    cli_letter_find_open_links(l);
     return CLI_OK;
 }
 
@@ -227,6 +229,7 @@ void cli_letter_fini(struct cli_letter *l)
         pr_buf_fini(&l->parts[i].text);
     json_decref(l->names);
     json_decref(l->compared);
+    json_decref(l->open_links);
     pr_arena_fini(&l->arena);
 }
 

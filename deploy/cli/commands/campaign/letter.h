@@ -7,6 +7,8 @@
 #include "common/handlebars/handlebars.h"
 #include "deploy/cli/client/api.h"
 
+#define CLI_LINK_NAME "unsubscribe_url"
+
 enum cli_part_kind { CLI_PART_HTML, CLI_PART_TEXT, CLI_PART_SUBJECT, CLI_PART_FROM, CLI_PART_REPLY_TO, CLI_PART_NR };
 
 /* One of the texts that may name values. */
@@ -19,8 +21,9 @@ struct cli_part {
 
 struct cli_letter {
     struct cli_part parts[CLI_PART_NR];
-    json_t *names;    /* the bits of enum hb_use for each name; NULL if a stored template cannot be read from here */
-    json_t *compared; /* the list of texts that each name is compared with */
+    json_t *names;      /* the bits of enum hb_use for each name; NULL if a stored template cannot be read from here */
+    json_t *compared;   /* the list of texts that each name is compared with */
+    json_t *open_links; /* what comes before each tag that completes a link, by the pointer to that tag */
     struct pr_arena arena;
 };
 
@@ -34,5 +37,10 @@ int cli_letter_check_names(const struct cli_letter *l, const json_t *columns, bo
 void cli_letter_write(const struct cli_letter *l, struct pr_buf *out);
 /* Appends the subject for a reader with these values. False: it is not known, or does not fit them. */
 bool cli_letter_subject(const struct cli_letter *l, const json_t *values, struct pr_buf *out);
+
+/* letter_rows.c */
+void cli_letter_find_open_links(struct cli_letter *l);
+/* line: a reader's, in the stream. False: its values make a dead link; the empty buffer then says why. */
+bool cli_letter_fits(const struct cli_letter *l, struct pr_slice line, struct pr_buf *reterr_fault);
 
 #endif

@@ -16,34 +16,31 @@
 #define PERSON "(?:(?:first|last|full|given)[ _-]?name|[fl]name|vorname|nachname)"
 #define LEAVE "(?:[a-z_]{0,20}unsub[a-z_]{0,30}|opt_?out(?:_?link|_?url)?)"
 #define FIELD "(?:" PERSON "|" LEAVE ")"
-#define TAG_OF(service)                                                                                                \
-    "is a tag of " service ". Write {{first_name}} for a column and {{unsubscribe_url}} for the link, or remove it"
+#define TAG_OF(service) "is a tag of " service ", which would be sent as it is"
 
 /* A pattern's first group, if it has one, must be the name of a column. Letter case is ignored. */
 static const struct tag {
     const char *pattern, *problem;
 } tags[] = {
-    {"\\*\\|(?-i:[A-Z][A-Z0-9_]*)(?::[^|\\n]{0,200})?\\|\\*|(?<!\\*)\\*\\|\\w[^|\\n]{0,200}\\|\\*(?!\\*)|"
-     "\\*%7C[\\w:]{1,80}%7C\\*",
-     TAG_OF("Mailchimp")},
+    {"\\*\\|(?-i:[A-Z][A-Z0-9_]*)(?::[^|\\n]{0,200})?\\|\\*", TAG_OF("Mailchimp")},
+    {"(?<!\\*)\\*\\|\\w[^|\\n]{0,200}\\|\\*(?!\\*)|\\*%7C[\\w:]{1,80}%7C\\*", TAG_OF("Mailchimp")},
     {"%recipient(?:[._][\\w.:-]{1,80})?%", TAG_OF("Mailgun")},
-    {"(?:<|&lt;)%\\w{1,80}%(?:>|&gt;)|\\[%\\s*\\w[^%\\n]{0,200}%\\]|\\[(?:Sender_\\w{1,20}|weblink)\\]|(?<![\\w/"
-     "])-" FIELD "-(?![\\w/])",
-     TAG_OF("SendGrid")},
+    {"(?:<|&lt;)%\\w{1,80}%(?:>|&gt;)|\\[%\\s*\\w[^%\\n]{0,200}%\\]", TAG_OF("SendGrid")},
+    {"\\[(?:Sender_\\w{1,20}|weblink)\\]|(?<![\\w/])-" FIELD "-(?![\\w/])", TAG_OF("SendGrid")},
     {"%%(?:[a-z][\\w ]{1,80}%%|=\\w{1,40}\\(|\\[)", TAG_OF("Salesforce")},
-    {"\\{%[-\\s]*[a-z][^%\\n]{0,200}%\\}", TAG_OF("Klaviyo, Brevo or another Liquid or Django template")},
-    {"</?(?:unsubscribe|webversion|forwardtoafriend|preferences|current(?:year|month|day)\\w{0,6})\\s*/?>|"
-     "\\[[\\w ]{1,80},\\s*fallback=[^]\\n]{0,200}\\]",
-     TAG_OF("Campaign Monitor or Sendy")},
+    {"\\{%[-\\s]*[a-z][^%\\n]{0,200}%\\}", TAG_OF("Klaviyo, Brevo or Liquid")},
+    {"</?(?:unsubscribe|webversion|forwardtoafriend|preferences)\\s*>", TAG_OF("Campaign Monitor or Sendy")},
+    {"<current(?:year|month|day)\\w{0,6}\\s*/?>", TAG_OF("Campaign Monitor")},
+    {"\\[[\\w ]{1,80},\\s*fallback=[^]\\n]{0,200}\\]", TAG_OF("Campaign Monitor or Sendy")},
     {"\\$\\[[\\w:|]{1,80}\\]\\$", TAG_OF("Zoho")},
     {"\\{(?:contactfield|leadfield)=[^}\\n]{1,80}\\}", TAG_OF("Mautic")},
-    {"%(?:" FIELD "|email|webcopy|sender-info[\\w-]{0,20})%|\\{[$!]?\\s*" FIELD
-     "(?:_fix|\\s*[|,][^}\\n]{0,80})?\\s*\\}|"
-     "\\{\\$(?:name|email|url)\\b[^}\\n]{0,80}\\}|\\[\\[\\s*" FIELD "[^]\\n]{0,80}\\]\\]|"
-     "\\[(?:" PERSON
-     "|unsubscribe_?(?:url|link|preferences))\\]|(?-i:\\[(?:unsubscribe|UNSUBSCRIBE)\\])(?![(:]|\\s*</a)|"
-     "(?:«|&laquo;|<<|&lt;&lt;)" PERSON "(?:»|&raquo;|>>|&gt;&gt;)|\\bMERGEFIELD\\b",
-     TAG_OF("another mailing program")},
+    {"\\{\\$(?:name|email|url)\\b[^}\\n]{0,80}\\}", TAG_OF("MailerLite")},
+    {"(?:«|&laquo;|<<|&lt;&lt;)" PERSON "(?:»|&raquo;|>>|&gt;&gt;)|\\bMERGEFIELD\\b", TAG_OF("a mail merge")},
+    {"(?<!<|&lt;|%)%(?:" FIELD "|email|webcopy|sender-info[\\w-]{0,20})%", TAG_OF("another service")},
+    {"\\{[$!]?\\s*" FIELD "(?:_fix|\\s*[|,][^}\\n]{0,80})?\\s*\\}", TAG_OF("another service")},
+    {"\\[\\[\\s*" FIELD "[^]\\n]{0,80}\\]\\]", TAG_OF("another service")},
+    {"(?<!\\[)\\[(?:" PERSON "|unsubscribe_?(?:url|link|preferences))\\]", TAG_OF("another service")},
+    {"(?<!\\[)(?-i:\\[(?:unsubscribe|UNSUBSCRIBE)\\])(?![(:]|\\s*</a|\\s*\\{\\{)", TAG_OF("another service")},
     {"(?:%7B){2,3}(?:%20)*+(?!%7B|unsubscribe_url)[\\w.]{1,80}(?:%20)*+(?:%7D){2,3}",
      "is a tag whose braces an editor has encoded. Write {{ and }} in the source"},
     {"\\b(?:https?|mailto):[^\\s\"'<>={]{0,200}?(?:\\{|%7B){2,3}(?:\\s|%20)*+unsubscribe_url(?:\\s|%20)*+(?:\\}|%7D)*+",
@@ -51,8 +48,8 @@ static const struct tag {
 };
 
 static const struct tag brackets = {
-    "(?|\\{\\$?\\s*([\\w ]{1,80}?)\\s*\\}|%(\\w{3,80})%|\\[\\[([\\w "
-    "]{1,80})\\]\\]|(?:«|&laquo;)(\\w{1,40}_\\w{1,40})(?:»|&raquo;))",
+    "(?|\\{\\$?\\s*([\\w ]{1,80}?)\\s*\\}|%(\\w{3,80})%|\\[\\[([\\w ]{1,80})\\]\\]|"
+    "(?:«|&laquo;)(\\w{1,40}_\\w{1,40})(?:»|&raquo;))",
     "names a column, but would be sent as it is. Put two braces on each side of the name"};
 
 static bool is_column(const json_t *columns, struct pr_slice name)

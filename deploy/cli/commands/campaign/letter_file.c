@@ -29,7 +29,7 @@ static bool has_extension(const char *path, const char *extensions)
 /* A memo may begin with To: and From:, but has none of these fields. */
 static bool is_saved_message(struct pr_slice content)
 {
-    static const char fields[] = "MIME-Version Content-Type Message-ID Received Return-Path Delivered-To X-Unsent";
+    static const char fields[] = "MIME-Version Content-Type Message-ID Return-Path Delivered-To X-Unsent";
     for (struct pr_slice line, value; pr_text_line(&content, &line) && line.len > 0;) {
         struct pr_slice name = pr_slice_cut(line, ':', &value);
         if (value.ptr != NULL && pr_has_iword(PR_SLICE_LIT(fields), name))

@@ -28,14 +28,20 @@ static struct pr_slice take_before(struct pr_slice *s, const char *end)
     return all;
 }
 
+static bool skip_tag(struct pr_slice *s)
+{
+    bool found = take(s, "{{");
+    if (found)
+        (void)take_before(s, starts(*s, "!--") ? "--}}" : "}}");
+    return found;
+}
+
 /* Takes the text before one of these characters. A template's tag may have any of them. */
 static struct pr_slice take_until(struct pr_slice *s, const char *ends)
 {
     struct pr_slice all = *s;
     while (s->len > 0 && (s->ptr[0] == '\0' || strchr(ends, s->ptr[0]) == NULL)) {
-        if (take(s, "{{"))
-            (void)take_before(s, "}}");
-        else
+        if (!skip_tag(s))
             *s = pr_slice_from(*s, starts(*s, "\\{{") ? 3 : 1);
     }
     return pr_slice_head(all, all.len - s->len);
@@ -94,6 +100,8 @@ static bool next_in_css(struct pr_slice *css, struct cli_link *ret)
 /* False: this attribute is not an address. */
 static bool read_attribute(struct cli_links *w, struct cli_link *ret)
 {
+    if (skip_tag(&w->rest))
+        return false;
     struct pr_slice name = take_until(&w->rest, " \t\r\n/=>");
     skip_space(&w->rest);
     if (!take(&w->rest, "=")) {
