@@ -90,18 +90,20 @@ static struct pr_slice since(const struct parser *p, const char *at)
     return pr_slice(at, (size_t)(p->rest.ptr - at));
 }
 
+/* A no-break space counts as a space, as it does in JavaScript. */
 static struct pr_slice take_while(struct parser *p, bool (*fits)(char c))
 {
+    const struct pr_slice no_break = PR_SLICE_LIT("\xc2\xa0");
     const char *at = p->rest.ptr;
-    while (p->rest.len > 0 && fits(p->rest.ptr[0]))
-        p->rest = pr_slice_from(p->rest, 1);
+    while (p->rest.len > 0 && (pr_slice_starts(p->rest, no_break) ? fits(' ') : fits(p->rest.ptr[0])))
+        p->rest = pr_slice_from(p->rest, pr_slice_starts(p->rest, no_break) ? no_break.len : 1);
     return since(p, at);
 }
 
 static bool take_word(struct parser *p, const char *word)
 {
-    size_t n = strlen(word);
-    return (p->rest.len <= n || !is_name_char(p->rest.ptr[n])) && take(p, word);
+    struct parser ahead = *p;
+    return pr_slice_eq_str(take_while(&ahead, is_name_char), word) && take(p, word);
 }
 
 static void drop_end(struct pr_slice *text, bool (*fits)(char c))

@@ -44,6 +44,7 @@ static void test_values_and_helpers(void **state)
 {
     (void)state;
     expect("", "");
+    expect("{{#if\u00a0empty}}{{else\u00a0if shop}}\u00a0{{\u00a0shop\u00a0}}{{/if}}", "\u00a0S");
     expect("{{name}} {{{name}}} {{shop}} {{price}} {{list}} {{user.[a.b c]}}", "&lt;Ann&gt; <Ann> S 19.99 1,2,3 x");
     expect("{{#each list}}\n  {{@index}}{{this}}{{../shop}}\n  {{/each}}\n", "  01S\n  12S\n  23S\n");
     expect("{{#if absent}}a{{else if empty}}b{{else}}c{{/if}}", "c");
