@@ -86,7 +86,7 @@ pr_layer(ingress_shell ingress/shell base customers sys mail mime feedback dkim 
          pack notes link sender json client join deliverer_client ingress_core ingress_dialects ingress_inject ingress_protocol ingress_cluster)
 pr_layer(scheduler_gate scheduler/gate base smtp)
 pr_layer(scheduler_core scheduler/core base mail scheduler_gate)
-pr_layer(scheduler_state scheduler/state base customers master net dep_openssl sys mail rewrite conf table bus smtp daemon wire store queue scheduler_core)
+pr_layer(scheduler_state scheduler/state base customers master net dep_openssl sys mail rewrite conf table bus smtp daemon wire store queue scheduler_core dep_glib)
 pr_layer(scheduler_member scheduler/member base sys conf net bus join daemon wire raft)
 pr_layer(scheduler_shard scheduler/shard base event_index customers sys mail mime dsn conf net bus daemon tls_policy wire store queue raftlog raft scheduler_gate scheduler_core
          pack scheduler_state scheduler_member dep_zlib)

@@ -141,6 +141,13 @@ struct wire_campaign {
     uint64_t place;                /* among the remembered campaigns, plus one; 0: it goes with its last message */
 };
 
+/* A campaign's sending hours: scheduler/state/hours_book.h. */
+struct wire_hours {
+    uint64_t from_minute, to_minute;
+    struct pr_slice time_zone;
+    uint64_t set_ms; /* wall clock */
+};
+
 /* The message RowInForce has the name in_force. */
 #define WIRE_ROWS(X)                                                                                                   \
     X(learned, mail_learned)                                                                                           \
@@ -155,6 +162,7 @@ struct wire_campaign {
     X(holders, wire_holders)                                                                                           \
     X(audit, wire_audit)                                                                                               \
     X(campaign, wire_campaign)                                                                                         \
+    X(hours, wire_hours)                                                                                               \
     X(mark, wire_mark)                                                                                                 \
     X(runs, wire_runs)                                                                                                 \
     X(fence, wire_fence)                                                                                               \

@@ -11,7 +11,8 @@ static uint64_t fill_day(const struct forecast *f, struct forecast_budget *b, pr
     struct warmup_record *r = &b->record;
     uint64_t amount = sched_warmup_amount(r, &b->calendar), used = r->lent;
     bool released = until.ms + WARMUP_RELEASE_MS >= (r->day + 1) * warmup_day_ms;
-    bool opens = !released && r->day * warmup_day_ms > f->from.ms; /* the waiting mail is first at midnight */
+    bool opens = !released && r->day * warmup_day_ms > f->from.ms && /* the waiting mail is first at midnight */
+                 sched_hours_are_open(f->hours, r->day * warmup_day_ms);
     uint64_t absent = f->at_best && !released ? UINT64_MAX : f->at_best || opens ? FEW_MESSAGES : 0;
     for (unsigned higher = 0; higher < f->class_; higher++) {
         uint64_t expected = PR_MAX(r->accepted[higher], r->recent[higher] - PR_MIN(r->recent[higher], absent));
@@ -29,10 +30,14 @@ static uint64_t room_of(const struct forecast *f, struct forecast_budget b, pr_w
     pr_wall at = f->from;
     for (unsigned day = 0; day <= DAYS_MAX && at.ms <= until.ms; day++) {
         (void)sched_warmup_advance(&b.record, &b.calendar, at);
+        uint64_t midnight = (b.record.day + 1) * warmup_day_ms;
+        pr_wall last = {sched_hours_last(f->hours, at.ms, PR_MIN(until.ms, midnight - 1))};
+        at.ms = midnight;
+        if (f->hours != NULL && last.ms == 0)
+            continue;
         if (sched_warmup_amount(&b.record, &b.calendar) == UINT64_MAX)
             return UINT64_MAX;
-        room += fill_day(f, &b, until);
-        at.ms = (b.record.day + 1) * warmup_day_ms;
+        room += fill_day(f, &b, last);
     }
     return room;
 }
@@ -58,15 +63,16 @@ pr_wall sched_forecast_last_opening(pr_wall time)
 
 pr_wall sched_forecast_end(const struct forecast *f, uint64_t messages)
 {
-    uint64_t low = f->from.ms / WARMUP_RELEASE_MS, never = low + DAYS_MAX * warmup_day_ms / WARMUP_RELEASE_MS;
+    uint64_t step = f->hours != NULL ? HOURS_MINUTE_MS : WARMUP_RELEASE_MS;
+    uint64_t low = f->from.ms / step, never = low + DAYS_MAX * warmup_day_ms / step;
     for (uint64_t high = never; low < high;) {
         uint64_t middle = low + (high - low) / 2;
-        if (sched_forecast_room(f, (pr_wall){middle * WARMUP_RELEASE_MS}) >= messages)
+        if (sched_forecast_room(f, (pr_wall){middle * step}) >= messages)
             high = middle;
         else
             low = middle + 1;
     }
-    return (pr_wall){low == never ? 0 : PR_MAX(low * WARMUP_RELEASE_MS, f->from.ms)};
+    return (pr_wall){low == never ? 0 : PR_MAX(low * step, f->from.ms)};
 }
 
 pr_wall sched_forecast_earliest(struct forecast f, uint64_t messages)

@@ -5,6 +5,7 @@
 #ifndef PR_SCHEDULER_CORE_FORECAST_H
 #define PR_SCHEDULER_CORE_FORECAST_H
 
+#include "scheduler/core/hours/hours.h"
 #include "scheduler/core/quota.h"
 
 struct forecast_budget {
@@ -18,6 +19,7 @@ struct forecast {
     enum mail_class class_;
     pr_wall from; /* now, or the release of scheduled mail */
     bool at_best; /* the higher classes send a few messages fewer each day, and only after a budget has opened */
+    const struct sched_hours *hours; /* of the mail's campaign; or NULL */
 };
 
 /* The messages that can leave until then. UINT64_MAX: any number. */

@@ -295,6 +295,7 @@ void sched_flush_flow(struct sched *s, struct pr_now now, uint32_t flow);
 uint64_t sched_flow_waiting(const struct sched *s, uint32_t flow);
 
 #define SCHED_GUARD_MARK "\x1c" /* before a name: a second suspension of it, which the reputation guard has made */
+#define SCHED_HOURS_MARK "\x1b" /* before the name of a campaign that is outside its sending hours */
 #define SCHED_ALL_TENANTS ""
 #define SCHED_UNREAD_TENANTS "\x7f" /* all too, with an end of its own: their limits cannot be read */
 #define SCHED_ALL_CAMPAIGNS "\x7f\x7f" /* all mail that has a campaign */
@@ -309,6 +310,9 @@ struct sched_leeway {
 };
 void sched_restrain_tenant(struct sched *s, struct pr_now now, struct pr_slice tenant, pr_mono until, struct sched_leeway leeway);
 void sched_resume_tenant(struct sched *s, struct pr_now now, struct pr_slice tenant);
+/* These are all the campaigns that are outside their sending hours now. They are stopped like suspended ones.
+ * True: that has changed. */
+bool sched_close_campaigns(struct sched *s, struct pr_now now, const struct pr_slice *names, size_t n);
 
 /* ---- quotas (quota.h) ---- */
 

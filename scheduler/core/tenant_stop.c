@@ -25,6 +25,15 @@ static void consider_both(const struct sched *s, struct pr_slice name, const str
     pr_buf_fini(&marked);
 }
 
+static void consider_hours(const struct sched *s, struct pr_slice name, const struct tenant_stop *found[2])
+{
+    struct pr_buf marked = {0};
+    pr_buf_str(&marked, SCHED_HOURS_MARK);
+    pr_mail_flow_campaign(pr_mail_tenant_of(name), pr_mail_campaign_of(name), &marked);
+    consider(s, pr_buf_slice(&marked), found);
+    pr_buf_fini(&marked);
+}
+
 /* Mail of a campaign waits for three suspensions: of its tenant, of the campaign, and of the tenant's campaign of that name. */
 static void find(const struct sched *s, struct pr_slice name, const struct tenant_stop *ret[2])
 {
@@ -39,8 +48,10 @@ static void find(const struct sched *s, struct pr_slice name, const struct tenan
         consider_both(s, pr_buf_slice(&text), ret);
         pr_buf_fini(&text);
     }
-    if (campaign.len > 0)
+    if (campaign.len > 0) {
+        consider_hours(s, name, ret);
         consider(s, PR_SLICE_LIT(SCHED_ALL_CAMPAIGNS), ret);
+    }
     consider(s, PR_SLICE_LIT(SCHED_UNREAD_TENANTS), ret);
     consider(s, PR_SLICE_LIT(SCHED_ALL_TENANTS), ret);
 }
@@ -147,6 +158,50 @@ void sched_resume_tenant(struct sched *s, struct pr_now now, struct pr_slice ten
     sched_step_end(s);
 }
 
+static void free_stops(struct pr_map *stops)
+{
+    size_t it = 0;
+    for (struct tenant_stop *stop; (stop = pr_map_next(stops, &it, NULL)) != NULL;) {
+        pr_free(stop->tenant);
+        pr_free(stop);
+    }
+    pr_map_fini(stops);
+}
+
+/* Many may change in the same minute, so the flows are arranged once for all. */
+bool sched_close_campaigns(struct sched *s, struct pr_now now, const struct pr_slice *names, size_t n)
+{
+    struct pr_map opened = {0};
+    struct pr_buf marked = {0};
+    bool changed = false;
+    size_t it = 0;
+    sched_step_begin(s, now);
+    for (struct tenant_stop *stop; (stop = pr_map_next(&s->stops, &it, NULL)) != NULL;)
+        if (stop->tenant[0] == SCHED_HOURS_MARK[0])
+            (void)pr_map_put_str(&opened, pr_slice_str(stop->tenant), stop);
+    for (size_t i = 0; i < n; i++) {
+        pr_buf_clear(&marked);
+        pr_buf_printf(&marked, SCHED_HOURS_MARK "%.*s", PR_SLICE_ARG(names[i]));
+        if (pr_map_del_str(&opened, pr_buf_slice(&marked)) != NULL)
+            continue;
+        struct tenant_stop *stop = pr_new(struct tenant_stop);
+        *stop = (struct tenant_stop){pr_strndup(marked.ptr, marked.len), .until = PR_MONO_NEVER};
+        (void)pr_map_put_str(&s->stops, pr_buf_slice(&marked), stop);
+        changed = true;
+    }
+    it = 0;
+    for (struct tenant_stop *stop; (stop = pr_map_next(&opened, &it, NULL)) != NULL;) {
+        (void)pr_map_del_str(&s->stops, pr_slice_str(stop->tenant));
+        changed = true;
+    }
+    if (changed)
+        apply(s);
+    free_stops(&opened);
+    pr_buf_fini(&marked);
+    sched_step_end(s);
+    return changed;
+}
+
 /* Starts again after each removal, because the map may have moved its entries. */
 void sched_tenant_stops_expire(struct sched *s)
 {
@@ -161,12 +216,4 @@ void sched_tenant_stops_expire(struct sched *s)
     }
 }
 
-void sched_tenant_stops_fini(struct sched *s)
-{
-    size_t it = 0;
-    for (struct tenant_stop *stop; (stop = pr_map_next(&s->stops, &it, NULL)) != NULL;) {
-        pr_free(stop->tenant);
-        pr_free(stop);
-    }
-    pr_map_fini(&s->stops);
-}
+void sched_tenant_stops_fini(struct sched *s) { free_stops(&s->stops); }

@@ -74,13 +74,15 @@ export function campaignButtons(c) {
   ];
 }
 
-function detailOf({ state, suspension, start_ms, submitting }) {
+function detailOf({ state, suspension, start_ms, submitting, hours }) {
   if (suspension) {
     const { since_ms, by, reason } = suspension;
     return `since ${moment(since_ms)}${by ? `, by ${by}` : ''}${reason ? `: ${reason}` : ''}`;
   }
-  if (state === 'scheduled') return `starts ${moment(start_ms)}`;
-  return submitting ? 'more mail may be submitted' : '';
+  const daily = hours && `sending hours ${hours.daily} ${hours.time_zone}`;
+  if (state === 'scheduled' && hours && !hours.open) return `waits for its ${daily}, until ${moment(start_ms)}`;
+  const detail = state === 'scheduled' ? `starts ${moment(start_ms)}` : submitting && 'more mail may be submitted';
+  return [detail, daily].filter(Boolean).join('; ');
 }
 
 export const campaignState = c => [tag(c.state), h('p', { class: 'why' }, detailOf(c))];

@@ -17,7 +17,8 @@ struct sweep {
 static bool delete_row(void *data, const struct pr_row *row)
 {
     struct sweep *s = data;
-    if (s->rc == 0 && (row->kind != ROW_GUARD || pr_slice_eq(pr_mail_tenant_of(row->name), s->r->tenant)))
+    bool by_campaign = row->kind == ROW_GUARD || row->kind == ROW_HOURS;
+    if (s->rc == 0 && (!by_campaign || pr_slice_eq(pr_mail_tenant_of(row->name), s->r->tenant)))
         s->rc = removal_put(s->r, s->r->zero, (struct pr_row){row->kind, row->name, .gone = true});
     return s->rc == 0;
 }
@@ -93,6 +94,7 @@ static int remove_data(struct removal *r, struct removal_progress *p)
     PR_TRY(remove_statistics(r, &p->stats));
     PR_TRY(end_suspensions(r));
     PR_TRY(delete_rows(r, ROW_GUARD, ""));
+    PR_TRY(delete_rows(r, ROW_HOURS, ""));
     return sched_erase_tenant(r->node, r->tenant, r->tombstone.step_ms, REMOVAL_COMMIT_MS);
 }
 

@@ -58,6 +58,7 @@ struct shard {
     struct shard_campaigns *campaigns;
     struct shard_cancels *cancels;
     struct shard_catch_up *catch_up;
+    struct shard_hours *hours;
     struct shard_pools *pools;
     struct shard_pool_changes *pool_changes;
     struct shard_clock *clock;

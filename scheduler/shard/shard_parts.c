@@ -28,6 +28,7 @@ const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_stats_part,   /* updates the view, which later parts read */
     &sched_shard_suspend_part, /* these tell the core what limits mail, before it hears of flows */
     &sched_shard_stops_part,
+    &sched_shard_hours_part, /* before a new shard's copies let its mail leave */
     &sched_shard_copies_part,
     &sched_shard_catch_up_part,
     &sched_shard_publish_part,

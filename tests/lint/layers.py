@@ -20,6 +20,7 @@ LIBRARY_HEADERS = {
     "dep_rocksdb": r"rocksdb/.*",
     "dep_raft": r"raft\.h|raft/.*",
     "dep_xxhash": r"xxhash\.h",
+    "dep_glib": r"glib\.h",
     "dep_zstd": r"zstd\.h",
     "dep_openssl": r"openssl/.*",
     "dep_cares": r"ares\.h|ares_.*\.h",

@@ -14,15 +14,16 @@
 
 enum { ELECTION_MS = 5000, DELETION_MS = 5000, LOOK_MS = 50, TENANT_MAX = 100, CANCELLED_OF_TENANT_MAX = 100 };
 
-enum verb { CANCEL, RESUME, COMPLETE, VERB_NR };
-static const char *const verbs[VERB_NR] = {[CANCEL] = "cancel", [RESUME] = "resume", [COMPLETE] = "complete"};
+enum verb { CANCEL, RESUME, COMPLETE, HOURS, VERB_NR };
+static const char *const verbs[VERB_NR] = {
+    [CANCEL] = "cancel", [RESUME] = "resume", [COMPLETE] = "complete", [HOURS] = "hours"};
 
 struct change {
     struct node *node;
     const struct pr_http_request *req;
     struct pr_http_response *out;
     enum verb verb;
-    struct pr_slice tenant, campaign, name, reason;
+    struct pr_slice tenant, campaign, name, reason, hours, time_zone;
     bool dry_run, by_tenant;
     struct pr_arena arena;
 
@@ -281,6 +282,40 @@ static int complete(struct change *c)
     return 0;
 }
 
+/* ---- hours ---- */
+
+static bool hours_differ(const struct campaign_hours *a, const struct campaign_hours *b)
+{
+    if (a == NULL || b == NULL)
+        return a != b;
+    return a->hours.from != b->hours.from || a->hours.to != b->hours.to || !pr_slice_eq(a->time_zone, b->time_zone);
+}
+
+static int set_hours(struct change *c)
+{
+    if (c->by_tenant) {
+        pr_http_error(c->out, 403, "operators_only", "only an operator can set the hours of a campaign");
+        return PR_ECONFLICT;
+    }
+    const char *wrong = sched_hours_book_set(&c->list.hours, c->name, c->hours, c->time_zone);
+    if (wrong != NULL) {
+        pr_http_error(c->out, 400, "bad_hours", "%s", wrong);
+        return PR_EPARSE;
+    }
+    const struct campaign_hours *h = sched_hours_book_find(&c->list.hours, c->name);
+    struct pr_row row = {ROW_HOURS, c->name, .gone = h == NULL};
+    if (h != NULL)
+        row.hours = (struct wire_hours){h->hours.from, h->hours.to, h->time_zone, c->list.stops.now_ms};
+    c->changed = hours_differ(c->now.hours, h);
+    c->now.hours = h;
+    PR_TRY(write_row(c, &row));
+    if (c->dry_run)
+        return 0;
+    sched_api_drop_old_hours(c->node, c->req, &c->list);
+    await_in_force(c);
+    return 0;
+}
+
 /* ---- the request ---- */
 
 static bool is_name(struct pr_slice text, size_t max)
@@ -294,10 +329,12 @@ static int read_wish(json_t *body, struct change *c)
     c->campaign = pr_slice_str(pr_tree_text(body, "campaign"));
     c->tenant = pr_slice_str(pr_tree_text(body, "tenant"));
     c->reason = pr_slice_str(pr_tree_text(body, "reason"));
+    c->hours = pr_slice_str(pr_tree_text(body, "hours"));
+    c->time_zone = pr_slice_str(pr_tree_text(body, "time_zone"));
     c->dry_run = pr_tree_flag(body, "dry_run");
     c->by_tenant = sched_api_tenant(c->req).len > 0;
     if (c->verb == VERB_NR) {
-        pr_http_error(c->out, 400, "bad_action", "action must be cancel, resume or complete");
+        pr_http_error(c->out, 400, "bad_action", "action must be cancel, resume, complete or hours");
         return PR_EPARSE;
     }
     if (!is_name(c->campaign, MAIL_CAMPAIGN_MAX) ||
@@ -351,6 +388,7 @@ static void write_answer(const struct change *c, struct pr_buf *b)
     pr_json(b, J_IF(cancelled, J_UINT("in_delivery", c->now.ending)), J_IF(cancelled, J_UINT("deleting", undeleted(c))),
             J_IF(!c->dry_run && c->verb != COMPLETE, J_BOOL("everywhere", c->everywhere)),
             J_SLICE_IF("remaining", pr_slice_str(c->remaining)));
+    sched_api_campaign_write_hours(c->now.hours, c->list.stops.now_ms, b);
     sched_api_campaigns_write_missing(&c->list, b);
     pr_json(b, J_CLOSE_OBJECT, J_END_LINE);
 }
@@ -360,13 +398,17 @@ static void audit(struct change *c)
     struct pr_buf target = {0};
     pr_buf_str(&target, "campaign ");
     sched_suspension_say(SUSPENSION_CAMPAIGN, c->name, &target);
+    if (c->verb == HOURS && c->changed)
+        pr_buf_printf(&target, ": %.*s %.*s", PR_SLICE_ARG(c->hours),
+                      PR_SLICE_ARG(c->now.hours != NULL ? c->time_zone : PR_SLICE_LIT("time")));
     sched_api_audit(c->node, c->req, verbs[c->verb], pr_buf_slice(&target), c->reason, c->out->status);
     pr_buf_fini(&target);
 }
 
 static void act(struct change *c)
 {
-    static int (*const acts[VERB_NR])(struct change *) = {[CANCEL] = cancel, [RESUME] = resume, [COMPLETE] = complete};
+    static int (*const acts[VERB_NR])(struct change *) = {
+        [CANCEL] = cancel, [RESUME] = resume, [COMPLETE] = complete, [HOURS] = set_hours};
     if (!sched_api_has_campaigns(c->node, c->out) || catch_up(c) != 0 || (c->tenant.len == 0 && find_tenant(c) != 0))
         return;
     c->name = pr_campaign_name(c->tenant, c->campaign, &c->arena);
@@ -382,7 +424,7 @@ static void act(struct change *c)
 void sched_api_campaign_change(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct change c = {.node = data, .req = req, .out = out};
-    json_t *body = sched_api_read_json(req, "action campaign tenant reason dry_run new_name", out);
+    json_t *body = sched_api_read_json(req, "action campaign tenant reason dry_run new_name hours time_zone", out);
     if (body != NULL && read_wish(body, &c) == 0)
         act(&c);
     sched_api_campaigns_fini(&c.list);

@@ -31,6 +31,17 @@ static void write_stop(const struct suspension *x, bool for_tenant, struct pr_bu
     pr_json(b, J_CLOSE_OBJECT);
 }
 
+void sched_api_campaign_write_hours(const struct campaign_hours *h, uint64_t now_ms, struct pr_buf *out)
+{
+    struct pr_buf daily = {0};
+    if (h == NULL)
+        return;
+    sched_hours_write(&h->hours, &daily);
+    pr_json(out, J_OBJECT("hours", J_SLICE("daily", pr_buf_slice(&daily)), J_SLICE("time_zone", h->time_zone),
+                          J_BOOL("open", sched_hours_are_open(&h->hours, now_ms))));
+    pr_buf_fini(&daily);
+}
+
 static void write_entry(const struct campaign_entry *e, uint64_t now_ms, bool for_tenant, struct pr_buf *b)
 {
     const struct wire_campaign *c = &e->facts.counts;
@@ -42,6 +53,7 @@ static void write_entry(const struct campaign_entry *e, uint64_t now_ms, bool fo
     pr_json(b, J_IF(c->first_ms != 0, J_UINT("first_ms", c->first_ms)),
             J_IF(c->first_ms != 0, J_UINT("last_ms", c->last_ms)),
             J_IF(c->recipients > 0 && c->start_ms > now_ms, J_UINT("start_ms", c->start_ms)));
+    sched_api_campaign_write_hours(e->hours, now_ms, b);
     if (e->stop != NULL)
         write_stop(e->stop, for_tenant, b);
     pr_json(b, J_CLOSE_OBJECT);

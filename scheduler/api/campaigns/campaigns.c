@@ -208,6 +208,22 @@ static void add_stopped(const struct campaign_query *q, struct campaign_list *l)
     }
 }
 
+static void add_with_hours(const struct campaign_query *q, struct campaign_list *l)
+{
+    size_t it = 0;
+    for (const struct campaign_hours *h; (h = pr_map_next(&l->hours.campaigns, &it, NULL)) != NULL;)
+        if (h->set_ms >= q->since_ms && is_asked_for(q, h->name))
+            add(l, h->name, &(struct wire_campaign){0}, 0);
+}
+
+static void apply_hours(struct campaign_entry *e, uint64_t now_ms)
+{
+    uint64_t from_ms = PR_MAX(e->facts.counts.start_ms, now_ms);
+    uint64_t start_ms = sched_hours_after(sched_hours_of(e->hours), from_ms, 0);
+    if (start_ms > from_ms && start_ms != UINT64_MAX)
+        e->facts.counts.start_ms = start_ms;
+}
+
 static const struct suspension *stop_of(struct campaign_list *l, struct pr_slice name)
 {
     const struct pr_slice names[] = {name, pr_campaign_name(PR_SLICE_LIT(""), pr_mail_campaign_of(name), &l->arena),
@@ -225,6 +241,8 @@ static void complete(struct stage *zero, struct campaign_list *l, struct campaig
     const struct pr_row wanted = sched_api_campaign_submitted(e->name, e->facts.counts.accepted, &l->arena);
     struct pr_row stored = wanted;
     e->stop = stop_of(l, e->name);
+    e->hours = sched_hours_book_find(&l->hours, e->name);
+    apply_hours(e, l->stops.now_ms);
     e->facts.suspended = e->stop != NULL;
     e->facts.cancelled = e->stop != NULL && sched_suspension_cancels(e->stop->limits);
     e->facts.submitted =
@@ -238,10 +256,12 @@ void sched_api_campaigns_read(struct node *n, const struct pr_http_request *req,
     *ret = (struct campaign_list){0};
     read_shards(n, req, q, ret);
     ret->stops.now_ms = pr_clock_now().wall.ms;
-    bool has_zero = sched_api_has_state(n, 0) && sched_api_suspensions_add(n, 0, &ret->stops) == 0;
+    bool has_zero = sched_api_has_state(n, 0) && sched_api_suspensions_add(n, 0, &ret->stops) == 0 &&
+                    sched_hours_book_read(&ret->hours, sched_shard_stage(n->replicas.of[0])) == 0;
     if (!has_zero)
         pr_bits_add(&ret->missing, 0);
     add_stopped(q, ret);
+    add_with_hours(q, ret);
     merge(ret, (size_t)q->limit + 1);
     ret->more = ret->n > q->limit;
     ret->n = PR_MIN(ret->n, (size_t)q->limit);
@@ -261,6 +281,7 @@ void sched_api_campaigns_fini(struct campaign_list *l)
 {
     pr_free(l->items);
     sched_suspensions_fini(&l->stops);
+    sched_hours_book_fini(&l->hours);
     pr_arena_fini(&l->arena);
     *l = (struct campaign_list){0};
 }

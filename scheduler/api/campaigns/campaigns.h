@@ -7,6 +7,7 @@
 
 #include "scheduler/api/api.h"
 #include "scheduler/api/campaigns/progress.h"
+#include "scheduler/state/hours_book.h"
 #include "scheduler/storage/queue/campaigns/campaign_rows.h"
 
 enum { CAMPAIGNS_PAGE_MAX = 1000 };
@@ -23,6 +24,7 @@ struct campaign_entry {
     struct campaign_facts facts;   /* times are by the wall clock */
     uint64_t ending;               /* queued recipients that were deleted during an attempt; only if one is asked for */
     const struct suspension *stop; /* the one that decides its state; or NULL */
+    const struct campaign_hours *hours; /* or NULL */
 };
 
 struct campaign_list {
@@ -31,6 +33,7 @@ struct campaign_list {
     bool more;
     struct pr_bits missing;
     struct suspensions stops;
+    struct hours_book hours;
     struct pr_arena arena;
 };
 
@@ -47,6 +50,11 @@ void sched_api_campaigns_part(struct node *n, const struct campaign_query *q, st
 /* The row which says that no mail follows these recipients. Campaigns share a few such rows, because one that has lost
  * its row only seems to be sending for some minutes more. */
 struct pr_row sched_api_campaign_submitted(struct pr_slice name, uint64_t accepted, struct pr_arena *arena);
+
+/* Appends the member "hours", unless h is NULL. */
+void sched_api_campaign_write_hours(const struct campaign_hours *h, uint64_t now_ms, struct pr_buf *out);
+/* Deletes a few of the list's sending hours whose campaigns are long over. */
+void sched_api_drop_old_hours(struct node *n, const struct pr_http_request *req, const struct campaign_list *l);
 
 /* False after an error reply. */
 bool sched_api_has_campaigns(struct node *n, struct pr_http_response *out);

@@ -31,6 +31,7 @@ struct destination {
     uint32_t next_shard, next_flow; /* of the mail that is due at next_due_ms */
     uint64_t stopped; /* part of rows: those whose tenant or source is suspended, due or not */
     const struct suspension *stop; /* the suspension that most of them wait for */
+    struct pr_slice closed;        /* or the campaign whose sending hours they wait for */
     uint64_t most;
     uint64_t limited, limited_most; /* part of rows: those that wait for a quota of their tenant */
     const char *limited_tenant;     /* the one with most of them */
@@ -92,7 +93,7 @@ static struct destination *destination_of(struct pr_map *map, const char *name)
 
 /* Adds mail that waits although the destination does not: its source, tenant or campaign is suspended. Mail for a suspended
  * source has no other source to use. */
-static void add_stopped(const struct view *v, struct destination *d, const struct admin_destination *a)
+static void add_stopped(struct view *v, struct destination *d, const struct admin_destination *a)
 {
     const struct suspension *s = sched_suspensions_find(&v->suspensions, SUSPENSION_SOURCE, pr_slice_str(a->source));
     uint64_t n = s == NULL ? a->stopped : a->rows - PR_MIN(a->rows, a->inflight + a->held);
@@ -102,9 +103,11 @@ static void add_stopped(const struct view *v, struct destination *d, const struc
     else if (s == NULL)
         return;
     d->stopped += n;
-    if (s != NULL && n > d->most) {
+    bool closed = s == NULL && pr_slice_starts(pr_slice_str(a->stopped_tenant), PR_SLICE_LIT(SCHED_HOURS_MARK));
+    if ((s != NULL || closed) && n > d->most) {
         d->most = n;
         d->stop = s;
+        d->closed = pr_arena_dup(&v->arena, pr_slice_str(closed ? a->stopped_tenant + 1 : ""));
     }
 }
 
@@ -466,6 +469,7 @@ static void write_why(const struct view *v, const struct destination *d, const s
         .suspension = s,
         .stopped = d->stopped,
         .stop = d->stop,
+        .closed = d->closed,
         .limited = d->limited,
         .limited_tenant = d->limited_tenant,
         .limited_everywhere = d->limited_everywhere,

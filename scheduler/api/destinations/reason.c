@@ -28,4 +28,6 @@ const struct reason_texts sched_reasons[WAIT_REASON_NR] = {
                         "Start the schedulers that `postrider cluster status` shows as down."},
     [WAIT_LOCAL_FAILURE] = {"local_failure", "local", "The mail cannot be signed or prepared for delivery.",
                             "Correct that error, then run `postrider queue flush $`."},
+    [WAIT_HOURS] = {"hours", "operator", "The campaign waits for its sending hours.",
+                    "`postrider campaign hours` changes or removes them."},
 };

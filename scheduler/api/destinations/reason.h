@@ -20,6 +20,7 @@ enum wait_reason {
     WAIT_NO_SOURCE,
     WAIT_NO_KEEPER,
     WAIT_LOCAL_FAILURE,
+    WAIT_HOURS,
     WAIT_REASON_NR,
 };
 

@@ -81,6 +81,13 @@ static void put_suspension(const struct why *w, const struct suspension *s, cons
 static void say_stopped(const struct why *w, struct pr_buf *out) { put_suspension(w, w->suspension, "The", out); }
 static void say_stop(const struct why *w, struct pr_buf *out) { put_suspension(w, w->stop, "The", out); }
 
+static void say_closed(const struct why *w, struct pr_buf *out)
+{
+    pr_buf_str(out, "The campaign ");
+    sched_suspension_say(SUSPENSION_CAMPAIGN, w->closed, out);
+    pr_buf_str(out, " waits for its sending hours");
+}
+
 static void say_empty(const struct why *w, struct pr_buf *out)
 {
     if (w->held > 0) {
@@ -392,6 +399,7 @@ static bool is_stopped(const struct why *w) { return w->suspension != NULL; }
 static bool is_empty(const struct why *w) { return w->ready + w->scheduled + w->inflight + w->more == 0; }
 static bool is_limited(const struct why *w) { return is_empty(w) && w->limited > 0; }
 static bool is_apart(const struct why *w) { return is_empty(w) && w->stop != NULL; }
+static bool is_closed(const struct why *w) { return is_empty(w) && w->closed.len > 0; }
 static bool is_alone(const struct why *w) { return w->no_deliverer; }
 static bool is_lost(const struct why *w) { return w->lost != NULL; }
 static bool is_spent(const struct why *w) { return is_lost(w) && w->lost->spent != NULL; }
@@ -443,6 +451,7 @@ enum wait_reason sched_why_write(const struct why *w, struct pr_buf *out)
         enum wait_reason reason;
     } rules[] = {
         {is_stopped, say_stopped, WAIT_SUSPENDED},       {is_apart, say_stop, WAIT_SUSPENDED},
+        {is_closed, say_closed, WAIT_HOURS},
         {is_limited, say_limited, WAIT_TENANT_LIMIT},    {is_empty, say_empty, WAIT_NONE},
         {is_alone, say_no_deliverer, WAIT_NO_DELIVERER}, {is_spent, say_spent, WAIT_WARMUP},
         {is_lost, say_lost, WAIT_NO_SOURCE},             {is_dead, say_dead, WAIT_BACKOFF},
@@ -464,13 +473,15 @@ enum wait_reason sched_why_write(const struct why *w, struct pr_buf *out)
     end_sentence(out);
     if (w->apart != NULL && !is_stopped(w))
         say_apart(w, out);
-    if (w->limited > 0 && !is_stopped(w) && !is_limited(w)) {
+    if (w->limited > 0 && !is_stopped(w) && (!is_limited(w) || is_closed(w))) {
         pr_buf_printf(out, " %" PRIu64 " more wait: ", w->limited);
         say_limited(w, out);
         end_sentence(out);
     }
     if (w->asked != NULL && !is_stopped(w))
         say_asked(w, out);
+    if (w->closed.len > 0 && !is_stopped(w) && !is_closed(w))
+        pr_buf_printf(out, " %" PRIu64 " more wait for the sending hours of their campaign.", w->stopped);
     if (w->stop == NULL || is_stopped(w) || is_apart(w))
         return reason;
     pr_buf_printf(out, " %" PRIu64 " more wait:", w->stopped);

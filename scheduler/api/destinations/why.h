@@ -30,6 +30,7 @@ struct why {
     const struct suspension *suspension;       /* suspension of the whole destination by an operator; or NULL */
     uint64_t stopped;                          /* further mail that waits because its tenant or source is suspended */
     const struct suspension *stop;             /* the suspension that most of it waits for */
+    struct pr_slice closed;                    /* or the campaign whose sending hours most of it waits for */
     uint64_t limited;                          /* further mail that waits for a quota of its tenant ... */
     const char *limited_tenant;                /* ... most of it of this one ... */
     bool limited_everywhere;                   /* ... for its quota for all destinations */

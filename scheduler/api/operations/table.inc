@@ -92,7 +92,9 @@ OP("getWait", "GET", "wait", sched_api_wait, VIEWER, ANY,
                           "and `:MESSAGES` for all other domains"),
           TEXT("sender", "That mailing's sender address"), TEXT("pool", "The pool that it names"),
           TEXT("class", "Its class; by default bulk", .words = "transactional normal bulk"),
-          NUMBER("start", 0, UINT32_MAX, "Its release, in Unix time"), INTERNAL("shards"), INTERNAL("names")))
+          NUMBER("start", 0, UINT32_MAX, "Its release, in Unix time"),
+          TEXT("hours", "Its sending hours, like `08:00-20:00` or `any`; by default those of its campaign"),
+          TEXT("time_zone", "Their time zone, like `Europe/Berlin`"), INTERNAL("shards"), INTERNAL("names")))
 OP("getShape", "GET", "shape", sched_api_shape, VIEWER, SHARDS, "Count messages by destination and age",
    .merge = &sched_merge_shape, .walk = sched_walk_largest, .gives = "Shape",
    PARAMS(ROWS("top", 100000, 20),
@@ -125,7 +127,7 @@ OP("listCampaigns", "GET", "campaigns", sched_api_campaigns, VIEWER, ANY, "List 
           CURSOR, NUMBER("limit", 1, 1000, "Maximum number of results", .usual = 100), INTERNAL("shards"),
           INTERNAL("since")))
 OP("changeCampaign", "POST", "campaigns", sched_api_campaign_change, OPERATOR, ANY,
-   "Cancel or resume one tenant's campaign, or say that all its mail is submitted",
+   "Cancel or resume one tenant's campaign, set its hours, or say that all its mail is submitted",
    .tenants = true, .names = true, .takes = "CampaignChange", .gives = "CampaignChanged")
 OP("listOverrides", "GET", "overrides", sched_api_overrides, VIEWER, SHARDS, "List temporary limits",
    .complete = true, .merge = &sched_merge_overrides, .walk = sched_walk_limits, .gives = "Overrides")

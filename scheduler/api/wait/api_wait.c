@@ -9,12 +9,14 @@
 #include "common/sys/clock.h"
 #include "scheduler/api/destinations/resolve.h"
 #include "scheduler/api/gather.h"
+#include "scheduler/api/limit_rows.h"
 #include "scheduler/api/merge/merge.h"
 #include "scheduler/api/tenant_access.h"
 #include "scheduler/api/wait/wait.h"
 #include "scheduler/core/message_times.h"
 #include "scheduler/shard/customers.h"
 #include "scheduler/shard/shard_flows.h"
+#include "scheduler/storage/queue/campaigns/campaign_rows.h"
 
 enum { DOMAINS_MAX = 51, LOOKUPS_MS = 5000, NAMES_BYTES = 3000, TOLERANCE_MS = 60 * 1000, NEGLIGIBLE_PART = 10 };
 enum { FLOW_US = 5, BATCH_US = 50 }; /* roughly what the shards' threads spend on each */
@@ -160,6 +162,20 @@ static bool plan_mailing(struct question *q)
     return true;
 }
 
+/* A planned mailing may bring its own. Returns NULL, or what is wrong with them. */
+static const char *read_hours(struct question *q)
+{
+    struct wait_facts *f = &q->facts;
+    struct pr_slice tenant = q->tenant.len > 0 ? q->tenant : PR_SLICE_LIT("default");
+    if (!sched_api_has_state(f->node, 0) ||
+        sched_hours_book_read(&f->hours, sched_shard_stage(f->node->replicas.of[0])) != 0)
+        q->incomplete = true;
+    if (q->domains.len == 0 || query(q, "hours").len == 0)
+        return NULL;
+    return sched_hours_book_set(&f->hours, pr_campaign_name(tenant, q->campaign, &f->arena), query(q, "hours"),
+                                query(q, "time_zone"));
+}
+
 static bool matches(struct pr_slice filter, struct pr_slice value)
 {
     return filter.len == 0 || pr_slice_eq(filter, value);
@@ -232,13 +248,24 @@ struct answer {
 static bool waits_for_us(const struct wait_estimate *e)
 {
     return e->reason == WAIT_SUSPENDED || e->reason == WAIT_SCHEDULED || e->reason == WAIT_WARMUP ||
-           e->reason == WAIT_TENANT_LIMIT || e->reason == WAIT_LIMIT;
+           e->reason == WAIT_TENANT_LIMIT || e->reason == WAIT_LIMIT || e->reason == WAIT_HOURS;
+}
+
+/* Any lifetime pauses outside the sending hours. */
+static uint64_t expiry_by_hours(const json_t *batch, const struct campaign_hours *h)
+{
+    uint64_t start_ms = wait_number(batch, wait_number(batch, "arrival_ms") != 0 ? "arrival_ms" : "due_ms");
+    uint64_t expiry_ms = wait_number(batch, "expiry_ms"),
+             last_ms = start_ms + (uint64_t)SCHED_AGE_MAX_DAYS * SCHED_DAY_MS;
+    if (h == NULL || expiry_ms <= start_ms || expiry_ms >= last_ms)
+        return expiry_ms;
+    return PR_MIN(sched_hours_after(&h->hours, start_ms, expiry_ms - start_ms), last_ms);
 }
 
 static bool expires_first(const json_t *batch, const struct wait_estimate *e)
 {
     bool pauses = waits_for_us(e) && pr_tree_flag(batch, "default_lifetime");
-    uint64_t expiry_ms = wait_number(batch, pauses ? "last_expiry_ms" : "expiry_ms");
+    uint64_t expiry_ms = PR_MAX(pauses ? wait_number(batch, "last_expiry_ms") : 0, expiry_by_hours(batch, e->hours));
     return expiry_ms != 0 && e->earliest_ms > expiry_ms && (e->stop == NULL || e->stop->until_ms != UINT64_MAX);
 }
 
@@ -350,6 +377,11 @@ static void answer(struct question *q, struct pr_http_response *out)
                       "a mailing has up to 50 domains, like domains=gmail.com:1200,:300&class=bulk&start=1800000000");
         return;
     }
+    const char *wrong = read_hours(q);
+    if (wrong != NULL) {
+        pr_http_error(out, 400, "bad_hours", "%s", wrong);
+        return;
+    }
     if (q->destination.len > 0)
         q->destination = resolve(q, q->destination);
     read_facts(q);
@@ -389,6 +421,7 @@ void sched_api_wait(void *data, const struct pr_http_request *req, struct pr_htt
     json_decref(q.facts.destinations);
     sched_suspensions_fini(&q.facts.suspensions);
     sched_suspensions_fini(&q.facts.overrides);
+    sched_hours_book_fini(&q.facts.hours);
     pr_arena_fini(&q.facts.arena);
     pr_config_unref(q.facts.config);
 }

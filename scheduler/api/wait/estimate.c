@@ -6,6 +6,7 @@
 #include "scheduler/api/destinations/why.h"
 #include "scheduler/api/wait/wait.h"
 #include "scheduler/shard/customers_node.h"
+#include "scheduler/storage/queue/campaigns/campaign_rows.h"
 
 enum {
     MINUTE_MS = 60 * 1000,
@@ -32,6 +33,8 @@ struct wait_batch {
     const struct pr_conf_pool *pool;
     enum mail_class class_;
     const struct suspension *stop, *slowed;
+    const struct campaign_hours *hours;
+    bool closed;                              /* it would start outside those hours */
     uint64_t rows, shards, earlier, start_ms; /* earlier: those of its rows that are due well before the start */
     uint64_t ids[SHARING_NR];
     bool own;
@@ -88,6 +91,16 @@ static void find_suspensions(struct wait_facts *f, struct wait_batch *b)
     }
 }
 
+static void find_hours(struct wait_facts *f, struct wait_batch *b)
+{
+    struct pr_slice campaign = wait_text(b->json, "campaign");
+    campaign = campaign.len > 0 ? campaign : pr_mail_campaign_of(b->tenant);
+    b->hours = sched_hours_book_find(&f->hours, pr_campaign_name(pr_mail_tenant_of(b->tenant), campaign, &f->arena));
+    uint64_t start_ms = sched_hours_after(sched_hours_of(b->hours), b->start_ms, 0);
+    b->closed = start_ms > b->start_ms;
+    b->start_ms = start_ms;
+}
+
 static bool budget_of(const struct wait_facts *f, const struct wait_batch *b, size_t member, struct pr_warmup *ret)
 {
     struct pr_slice source = pr_slice_str(b->pool->members[member].source->name);
@@ -108,6 +121,7 @@ static struct wait_batch read_batch(struct wait_facts *f, const json_t *json)
                            .own = pr_tree_flag(json, "own")};
     struct pr_warmup w;
     find_suspensions(f, &b);
+    find_hours(f, &b);
     b.ids[DESTINATION] = pr_hash(b.destination, 0);
     b.ids[LIMITS_ENTRY] = (uintptr_t)pr_config_limit(f->config, b.destination);
     b.ids[TENANT] = pr_hash(pr_mail_tenant_of(b.tenant), 0);
@@ -141,7 +155,7 @@ static uint64_t rows_at(const struct estimation *e, const struct wait_batch *x, 
     if (x->ids[by] != e->batch->ids[by] || x->start_ms < from_ms - MINUTE_MS ||
         x->start_ms - MINUTE_MS > e->batch->start_ms)
         return 0;
-    return from_ms > e->facts->now_ms && x->stop == NULL ? x->rows - x->earlier : x->rows;
+    return from_ms > e->facts->now_ms && x->stop == NULL && !x->closed ? x->rows - x->earlier : x->rows;
 }
 
 /* The other mail that passes in the time of `own` messages. Tenants take turns, and so do a tenant's campaigns, and a
@@ -274,6 +288,7 @@ static uint64_t end_of_budgets(const struct estimation *e, struct limit l, uint6
 {
     bool now = from_ms == e->facts->now_ms;
     l.budgets.from.ms = l.own.from.ms = from_ms;
+    l.budgets.hours = l.own.hours = sched_hours_of(e->batch->hours);
     pr_wall end = latest ? sched_forecast_latest(l.budgets, n + l.rivals, now)
                          : sched_forecast_earliest(l.budgets, n - PR_MIN(n - 1, l.counted_twice));
     if (latest && l.rivals > 0) { /* however many they are, they can take no more than the caps */
@@ -299,8 +314,22 @@ static uint64_t end_of_drawn(const struct estimation *e, struct limit l, uint64_
     return PR_MAX(pooled_ms, PR_MIN(alone_ms, all_ms));
 }
 
+/* Periods that lie outside the campaign's hours pass unused. */
+static uint64_t end_of_quota(const struct sched_hours *hours, struct pr_rate quota, uint64_t from_ms, uint64_t n)
+{
+    enum { PERIODS_MAX = 10000 };
+    uint64_t periods = (n - 1) / quota.count, at_ms = sched_hours_after(hours, from_ms, 0);
+    if (hours == NULL || periods > PERIODS_MAX)
+        return sched_hours_after(hours, from_ms, periods == 0 ? 0 : periods * quota.per_ms - from_ms % quota.per_ms);
+    for (; periods > 0 && at_ms != UINT64_MAX; periods--)
+        at_ms = sched_hours_after(hours, (at_ms / quota.per_ms + 1) * quota.per_ms, 0);
+    return at_ms;
+}
+
 static uint64_t end_at(const struct estimation *e, struct limit l, uint64_t from_ms, bool latest)
 {
+    /* Until the hours begin, it is other mail that uses the limit. */
+    const struct sched_hours *hours = from_ms < e->batch->start_ms ? NULL : sched_hours_of(e->batch->hours);
     struct range work = work_at(e, l.by, from_ms);
     uint64_t n = PR_MAX(latest ? work.high : work.low, UINT64_C(1));
     if (l.budgets.n > 0)
@@ -308,9 +337,10 @@ static uint64_t end_at(const struct estimation *e, struct limit l, uint64_t from
     if (l.is_quota) {
         uint64_t period = from_ms / l.rate.per_ms, used = latest ? l.used.high : l.used.low;
         n += period == e->facts->now_ms / l.rate.per_ms ? PR_MIN(used, l.rate.count) : 0;
-        return PR_MAX(from_ms, (period + (n - 1) / l.rate.count) * l.rate.per_ms);
+        return end_of_quota(hours, l.rate, from_ms, n);
     }
-    uint64_t end_ms = from_ms + (latest || !l.at_least ? (latest ? n : n - 1) * l.rate.per_ms / l.rate.count : 0);
+    uint64_t end_ms = sched_hours_after(
+        hours, from_ms, latest || !l.at_least ? (latest ? n : n - 1) * l.rate.per_ms / l.rate.count : 0);
     return l.until_ms == 0 ? end_ms : PR_MIN(end_ms, l.until_ms);
 }
 
@@ -319,7 +349,8 @@ static bool apply(struct estimation *e, struct limit l)
 {
     const uint64_t starts[] = {e->facts->now_ms, e->batch->start_ms}, before = e->result->latest_ms;
     for (size_t i = starts[0] == starts[1]; (l.rate.count > 0 || l.budgets.n > 0) && i < PR_ARRAY_LEN(starts); i++) {
-        uint64_t earliest_ms = end_at(e, l, starts[i], false), latest_ms = end_at(e, l, starts[i], true);
+        uint64_t earliest_ms = sched_hours_after(sched_hours_of(e->batch->hours), end_at(e, l, starts[i], false), 0);
+        uint64_t latest_ms = sched_hours_after(sched_hours_of(e->batch->hours), end_at(e, l, starts[i], true), 0);
         e->result->earliest_ms = PR_MAX(e->result->earliest_ms, earliest_ms);
         e->result->latest_ms = PR_MAX(e->result->latest_ms, latest_ms);
     }
@@ -487,6 +518,16 @@ static void apply_limits(struct estimation *e)
 
 /* ---- obstacles ---- */
 
+static void explain_hours(struct estimation *e)
+{
+    const struct campaign_hours *h = e->batch->hours;
+    struct pr_buf text = {0};
+    pr_buf_str(&text, "The campaign waits for its sending hours, ");
+    sched_hours_write(&h->hours, &text);
+    pr_buf_printf(&text, " %.*s.", PR_SLICE_ARG(h->time_zone));
+    give(e, WAIT_HOURS, pr_arena_take_cstr(&e->facts->arena, &text));
+}
+
 /* Gives the reason for which the batch cannot leave at all now. False: there is none. */
 static bool find_obstacle(struct estimation *e)
 {
@@ -497,6 +538,8 @@ static bool find_obstacle(struct estimation *e)
         give(e, own, NULL);
     else if (e->batch->stop != NULL)
         explain(e, (struct why){.suspension = e->batch->stop});
+    else if (e->batch->closed && !pr_tree_flag(json, "inflight") && (own == WAIT_NONE || own == WAIT_SCHEDULED))
+        explain_hours(e);
     else if (own != WAIT_SCHEDULED && (there == WAIT_NO_DELIVERER || there == WAIT_BACKOFF))
         give(e, there, pr_tree_text(if_due, "why"));
     else if (pr_tree_flag(json, "inflight") && wait_number(e->destination, "held") > 0)
@@ -522,10 +565,12 @@ static void examine(struct estimation *e, bool with_limits)
     const struct wait_batch *b = e->batch;
     e->destination = json_object_get(e->facts->destinations, b->destination.ptr);
     e->result->earliest_ms = e->result->latest_ms = b->start_ms;
+    e->result->hours = b->hours;
     give(e, WAIT_DELIVERING, NULL);
     e->explained = find_obstacle(e);
     enum wait_reason reason = e->result->reason;
-    if (e->explained && reason != WAIT_SUSPENDED && reason != WAIT_SCHEDULED && reason != WAIT_WARMUP)
+    if (e->explained && reason != WAIT_SUSPENDED && reason != WAIT_SCHEDULED && reason != WAIT_WARMUP &&
+        reason != WAIT_HOURS)
         e->result->latest_ms = UINT64_MAX;
     if (with_limits && e->result->latest_ms != UINT64_MAX)
         apply_limits(e);

@@ -12,6 +12,7 @@
 #include "scheduler/api/api.h"
 #include "scheduler/api/destinations/reason.h"
 #include "scheduler/core/forecast.h"
+#include "scheduler/state/hours_book.h"
 
 #define WAIT_SMALL_DESTINATIONS "*" /* in a batch that has the mail of many */
 enum { WAIT_EXAMINED = 64 };        /* the limits of so many of the largest batches are examined */
@@ -36,8 +37,9 @@ json_t *sched_wait_sample(struct shard *s, uint32_t flow, uint64_t from_ms);
 struct wait_estimate {
     enum wait_reason reason;
     const char *why;
-    uint64_t earliest_ms, latest_ms; /* when the last message leaves; UINT64_MAX: that cannot be foreseen */
-    const struct suspension *stop;   /* the one that `why` names, or NULL */
+    uint64_t earliest_ms, latest_ms;    /* when the last message leaves; UINT64_MAX: that cannot be foreseen */
+    const struct suspension *stop;      /* the one that `why` names, or NULL */
+    const struct campaign_hours *hours; /* of the mail's campaign, or NULL */
 };
 struct wait_facts {
     struct node *node;
@@ -45,6 +47,7 @@ struct wait_facts {
     struct pr_arena arena;
     uint64_t now_ms;
     struct suspensions suspensions, overrides;
+    struct hours_book hours;
     json_t *batches; /* all, largest first. Those in question have "asked", and their mail is in those with "own" */
     struct wait_batch *read; /* the same, with their budgets */
     json_t *destinations;    /* see sched_api_wait_destinations */

@@ -101,8 +101,17 @@ static bool on_suspension(void *data, const struct suspension *saved)
     return true;
 }
 
+static bool on_hours(void *data, const struct pr_row *row)
+{
+    struct comparison *c = data;
+    if (pr_map_get_str(&c->returning, pr_mail_tenant_of(row->name)) != NULL)
+        add(c, pr_row_command(row, &c->arena));
+    return true;
+}
+
 static int compare_suspensions(struct comparison *c)
 {
+    PR_TRY(pr_rows_each(c->saved, ROW_HOURS, "", on_hours, c));
     return sched_suspension_each(c->saved, SUSPENSION_OF_MAIL, on_suspension, c);
 }
 

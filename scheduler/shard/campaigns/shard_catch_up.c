@@ -1,6 +1,7 @@
 /* A campaign may have been cancelled while the shard had no leader, and this node's replica of shard 0 may not know
  * yet. So a new leader asks how far shard 0 has got, and sends no campaign's mail until it has its copies from there.
  * Without an answer it goes on with the rows that it has, as other leaders do. */
+#include "scheduler/shard/campaigns/shard_hours.h"
 #include "scheduler/shard/limits/shard_copies.h"
 #include "scheduler/shard/reports/shard_list.h"
 #include "scheduler/shard/shard_clock.h"
@@ -55,6 +56,7 @@ static void turn(struct shard *s)
     if (!has_caught_up(s))
         return;
     forget(s);
+    sched_shard_hours_follow(s);
     sched_resume_tenant(s->sched, sched_shard_now(s), PR_SLICE_LIT(SCHED_ALL_CAMPAIGNS));
 }
 

@@ -2,7 +2,9 @@
 
 #include "common/conf/delivery/schedules.h"
 #include "common/conf/delivery/site.h"
+#include "scheduler/shard/campaigns/shard_hours.h"
 #include "scheduler/shard/limits/shard_sites.h"
+#include "scheduler/shard/mail/shard_lifetime.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_timing.h"
@@ -26,11 +28,12 @@ uint64_t sched_shard_flow_expiry(struct shard *s, const struct qread_msg *msg, u
 {
     const struct flow_entry *f = shortened(s, flow_id);
     uint64_t lifetime = f == NULL ? 0 : pr_config_limit(s->config, pr_slice_str(f->destination))->lifetime_ms;
+    uint64_t whole = sched_shard_expiry_by_hours(s, msg);
     if (lifetime == 0)
-        return msg->expiry_ms;
+        return whole;
     struct sched_times t = sched_shard_times(s, msg->envelope, msg->received_ms);
-    uint64_t end = sched_shard_expiry_ms(s, msg->received_ms, PR_MAX(msg->received_ms, t.release_ms) + lifetime);
-    return PR_MIN(msg->expiry_ms, end);
+    uint64_t end = sched_shard_hours_expiry(s, msg, PR_MAX(msg->received_ms, t.release_ms), lifetime);
+    return PR_MIN(whole, end);
 }
 
 static bool lacks_site(struct shard *s, uint32_t flow_id)

@@ -1,6 +1,7 @@
 #include "scheduler/shard/mail/shard_lifetime.h"
 
 #include "common/base/alloc.h"
+#include "scheduler/shard/campaigns/shard_hours.h"
 #include "scheduler/shard/limits/shard_stops.h"
 #include "scheduler/shard/limits/shard_tenants.h"
 #include "scheduler/shard/mail/backlog.h"
@@ -20,6 +21,18 @@ uint64_t sched_shard_last_expiry(struct shard *s, const struct qread_msg *msg)
         return msg->expiry_ms;
     const struct sched_times t = sched_shard_times(s, msg->envelope, msg->received_ms);
     return sched_times_last_expiry(&t, msg->received_ms, msg->expiry_ms);
+}
+
+uint64_t sched_shard_expiry_by_hours(struct shard *s, const struct qread_msg *msg)
+{
+    if (!sched_shard_has_hours(s, msg))
+        return msg->expiry_ms;
+    const struct sched_times t = sched_shard_times(s, msg->envelope, msg->received_ms);
+    if (t.lifetime_ms != 0 || t.return_ms != 0)
+        return msg->expiry_ms;
+    uint64_t lifetime_ms = sched_shard_tenant_lifetime(s, pr_mail_tenant_of(msg->tenant), msg->class_);
+    uint64_t expiry_ms = sched_shard_hours_expiry(s, msg, PR_MAX(msg->received_ms, t.release_ms), lifetime_ms);
+    return PR_MAX(msg->expiry_ms, expiry_ms);
 }
 
 /* Under a budget or a rate, due mail may as well wait for a host that is down or refuses us. */

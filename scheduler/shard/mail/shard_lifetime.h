@@ -11,6 +11,8 @@
 bool sched_shard_has_default_lifetime(struct shard *s, struct pr_slice tenant, enum mail_class class_);
 /* When the message expires if it waits for us all the time. */
 uint64_t sched_shard_last_expiry(struct shard *s, const struct qread_msg *msg);
+/* Its expiry, or a later one if its lifetime has paused outside its campaign's hours. */
+uint64_t sched_shard_expiry_by_hours(struct shard *s, const struct qread_msg *msg);
 /* Since when some of its recipients have waited for us; UINT64_MAX: none does. */
 uint64_t sched_shard_withheld_since(struct shard *s, const struct qread_msg *msg);
 

@@ -4,6 +4,7 @@
 #include "scheduler/shard/reports/shard_confirm.h"
 
 #include "common/base/alloc.h"
+#include "scheduler/shard/campaigns/shard_hours.h"
 #include "scheduler/shard/limits/shard_blocked.h"
 #include "scheduler/shard/limits/shard_copies.h"
 #include "scheduler/shard/limits/shard_publish.h"
@@ -105,6 +106,7 @@ static bool put_in_force(struct shard *s, const struct wire_in_force *q)
     if (!sched_shard_copies_reach(s, q->zero_index) || !s->o.read_books(s->o.data, (uint32_t)q->home, q->home_index))
         return false;
     sched_shard_suspend_follow(s);
+    sched_shard_hours_follow(s);
     sched_shard_blocked_follow(s);
     return !sched_take_back_awaits(s, TAKE_BACK_STOPPED);
 }

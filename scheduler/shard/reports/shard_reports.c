@@ -311,6 +311,8 @@ static void check_message(struct shard *s, uint64_t msg_id, bool counted)
                               .warning_open = pr_map_get(&s->reports->warnings, msg_id) != NULL};
     if (m.last_expiry_ms > m.expiry_ms)
         m.expiry_ms = sched_times_postpone(&m, sched_shard_withheld_since(s, &msg), now);
+    if (now >= m.expiry_ms) /* no earlier, or the daily checks would add the same hours again */
+        m.expiry_ms = PR_MAX(m.expiry_ms, sched_shard_expiry_by_hours(s, &msg));
     uint64_t moved_ms = m.expiry_ms > msg.expiry_ms && sched_shard_may_use(s, WIRE_LEVEL_0_7) ? m.expiry_ms : 0;
     msg.expiry_ms = m.expiry_ms;
     struct shard_expiries own = sched_shard_expiries(s, &msg);

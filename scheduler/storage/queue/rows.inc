@@ -92,6 +92,7 @@ ROW(GUARD,      GATE, "guard/*",               LE64(guard),     ZERO,  TIMED,   
 /* these two: campaign_rows.h */
 ROW(CAMPAIGNS_COUNTED, GATE, "campaigns-counted", LE64(number), ANY,   TIMELESS, NO,  NO,  NULL)
 ROW(SUBMITTED,  GATE, "campaign-submitted/*",  PROTO(mark),     ZERO,  TIMELESS, NO,  NO,  NULL)
+ROW(HOURS,      GATE, "campaign-hours/*",      PROTO(hours),    COPIED, TIMELESS, YES, NO, NULL) /* hours_book.h */
 
 ROW(TENANT_MESSAGE,   DEDUP, "\377am*", BYTES, ANY,  TIMED, NO,  NO,  NULL) /* tenant_mail.h */
 ROW(TENANT_TOTALS,    DEDUP, "\377at*", PROTO(queued), ANY, TIMED, NO,  NO,  NULL)

@@ -68,6 +68,7 @@ static void test_keys(void **state)
                                                       "guard/t",
                                                       "campaigns-counted",
                                                       "campaign-submitted/1",
+                                                      "campaign-hours/t",
                                                       "\377am",
                                                       "\377at",
                                                       "\377c",
