@@ -247,9 +247,9 @@ static void write_text(struct rendering *r, const struct hb_node *n, struct pr_s
 {
     static const char *const escapes[256] = {['&'] = "&amp;",   ['<'] = "&lt;",   ['>'] = "&gt;",  ['"'] = "&quot;",
                                              ['\''] = "&#x27;", ['`'] = "&#x60;", ['='] = "&#x3D;"};
-    size_t start = r->out->len, copied = 0;
     if (r->in->on_value != NULL)
         text = r->in->on_value(r->in->data, text);
+    size_t start = r->out->len, copied = 0;
     for (size_t i = 0; r->in->html && !n->raw && i < text.len && r->out->len - start <= r->in->max_bytes; i++) {
         const char *escape = escapes[(unsigned char)text.ptr[i]];
         if (escape == NULL)

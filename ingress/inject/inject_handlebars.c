@@ -69,9 +69,17 @@ static struct pr_slice on_missing(void *data, struct pr_slice name)
     return link;
 }
 
+static void measure_pending(struct filling *f)
+{
+    f->v->measured += f->pending.len;
+    pr_buf_clear(&f->pending);
+}
+
 static struct pr_slice on_value(void *data, struct pr_slice value)
 {
     struct filling *f = data;
+    if (f->out == NULL)
+        measure_pending(f);
     f->v->wrote_delimiter |= ing_inject_has_delimiter(value);
     return f->takes_link ? ing_inject_link_in_value(f->v, value) : value;
 }
@@ -79,8 +87,10 @@ static struct pr_slice on_value(void *data, struct pr_slice value)
 static void on_text(void *data, size_t index, struct pr_slice text)
 {
     struct filling *f = data;
-    if (f->out == NULL)
+    if (f->out == NULL) {
+        f->v->measured += text.len;
         return;
+    }
     if (f->pieces[index].head.ptr == NULL)
         f->pieces[index] = pr_mail_piece_make(text, &f->r->handlebars->arena);
     pr_mail_piece_add(&f->pieces[index], &f->pending, f->out);
@@ -94,6 +104,7 @@ static const json_t *data_of(const struct inject_request *r, const json_t *subst
 static bool render(struct filling *f, const char *where, const struct hb_template *t, bool html, size_t max)
 {
     struct inject_request *r = f->r;
+    bool in_pieces = f->pieces != NULL || f->out == NULL;
     const struct hb_input in = {.values = {data_of(r, f->v->own), data_of(r, f->v->common)},
                                 .html = html,
                                 .allow_missing = r->allow_missing,
@@ -101,10 +112,10 @@ static bool render(struct filling *f, const char *where, const struct hb_templat
                                 .max_bytes = max,
                                 .on_missing = on_missing,
                                 .on_value = on_value,
-                                .on_text = f->pieces != NULL ? on_text : NULL,
+                                .on_text = in_pieces ? on_text : NULL,
                                 .data = f};
     struct hb_error error;
-    int rc = pr_handlebars_render(t, &in, f->pieces != NULL ? &f->pending : f->out, &error);
+    int rc = pr_handlebars_render(t, &in, in_pieces ? &f->pending : f->out, &error);
     if (f->lacks_link)
         return ing_inject_filled(r, where, PR_ENOTFOUND, PR_SLICE_LIT(INJECT_LINK_NAME));
     r->wrong_value = rc == 0 ? PR_SLICE_LIT("") : error.name;
@@ -116,7 +127,9 @@ bool ing_inject_render_body(struct inject_request *r, struct inject_values *v, b
     struct filling f = {r, v, true, .pieces = r->common != NULL ? r->handlebars->pieces[html] : NULL, .out = out};
     v->link = r->limits.links;
     bool ok = render(&f, html ? "html" : "text", &r->handlebars->bodies[html], html, r->limits.message_size_max);
-    if (ok && out != NULL)
+    if (out == NULL)
+        measure_pending(&f);
+    else if (ok)
         pr_mail_quoted_printable(pr_buf_slice(&f.pending), out);
     pr_buf_fini(&f.pending);
     return ok;

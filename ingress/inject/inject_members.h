@@ -35,6 +35,7 @@ struct inject_values {
     struct pr_arena *arena;
     unsigned n_links;
     bool wrote_delimiter; /* a value in the last line of Handlebars had one */
+    size_t measured;      /* the octets of bodies that were only checked */
 };
 struct pr_slice ing_inject_value(void *values, struct pr_slice name);
 /* Turns the result of pr_mail_substitute into status and error. */
@@ -52,6 +53,7 @@ bool ing_inject_read_syntax(struct inject_request *r);
 bool ing_inject_parse_handlebars(struct inject_request *r);
 void ing_inject_free_handlebars(struct inject_request *r);
 /* In a mailing the result is quoted-printable, and `out` may be NULL to only check the values. */
+/* out NULL: only checks and measures it. */
 bool ing_inject_render_body(struct inject_request *r, struct inject_values *v, bool html, struct pr_buf *out);
 bool ing_inject_render_line(struct inject_request *r, struct inject_values *v, const char *where, struct pr_slice text,
                             size_t max, struct pr_buf *out);

@@ -6,22 +6,60 @@
 #include "common/mail/text.h"
 #include "ingress/inject/inject_members.h"
 
-/* One text with its substitutions. `into` holds the result until the message is written. */
+struct measure {
+    struct inject_values *v;
+    bool html, keeps;
+};
+
+/* In HTML a character may take six octets. */
+static struct pr_slice measure_value(void *data, struct pr_slice name)
+{
+    const struct measure *m = data;
+    struct pr_slice value = ing_inject_link_value(m->v, name);
+    m->v->measured += value.len;
+    for (size_t i = 0; m->html && i < value.len; i++)
+        m->v->measured += strchr("&<>\"'", value.ptr[i]) != NULL ? 5 : 0;
+    return m->keeps || value.ptr == NULL ? value : PR_SLICE_LIT("");
+}
+
+/* into NULL: only checks and measures the text. */
+static int substitute(const struct inject_request *r, struct inject_values *v, bool html, struct pr_slice text,
+                      struct pr_buf *into, struct pr_slice *ret_name)
+{
+    size_t max = r->limits.message_size_max;
+    struct measure m = {v, html, .keeps = r->common != NULL};
+    mail_value_fn find = into != NULL ? ing_inject_link_value : measure_value;
+    void *data = into != NULL ? (void *)v : &m;
+    if (r->common != NULL)
+        return pr_mail_template_fill(html ? &r->common->html : &r->common->text, max, find, data, into, ret_name);
+    struct pr_buf without_values = {0};
+    int rc = pr_mail_substitute(text, html, max, find, data, into != NULL ? into : &without_values, ret_name);
+    pr_buf_fini(&without_values);
+    return rc;
+}
+
+/* One text with its substitutions. `into` holds the result until the message is written; NULL: it is not wanted. */
 static bool fill(struct inject_request *r, struct inject_values *v, bool html, struct pr_slice *text, struct pr_buf *into)
 {
     struct pr_slice name = {"", 0};
-    size_t max = r->limits.message_size_max;
+    v->measured += r->handlebars == NULL ? text->len : 0;
     if (text->ptr == NULL || (!r->templates && r->common == NULL))
         return true;
     int rc = 0;
     if (r->handlebars == NULL)
-        rc = r->common != NULL ? pr_mail_template_fill(html ? &r->common->html : &r->common->text, max, ing_inject_link_value, v, into, &name)
-                               : pr_mail_substitute(*text, html, max, ing_inject_link_value, v, into, &name);
+        rc = substitute(r, v, html, *text, into, &name);
     else if (!ing_inject_render_body(r, v, html, into))
         return false;
     if (into != NULL)
         *text = pr_slice(into->len == 0 ? "" : into->ptr, into->len);
     return ing_inject_filled(r, html ? "html" : "text", rc, name);
+}
+
+static size_t size_of(const struct inject_request *r, size_t bodies_bytes)
+{
+    for (size_t i = 0; i < r->compose.n_attachments; i++)
+        bodies_bytes += r->compose.attachments[i].content.len;
+    return (size_t)PR_MIN((uint64_t)bodies_bytes, r->limits.message_size_max);
 }
 
 /* Mail programs sort by it, so scheduled mail has the time of its release. */
@@ -50,11 +88,11 @@ static bool compose(struct inject_request *r, size_t i, const struct inject_stam
 {
     struct pr_mail_compose c = r->compose;
     struct pr_arena header = {NULL, 0, 0};
-    struct inject_values v = {r->messages[i].values, r->values, false, r->allow_missing, r, &r->messages[i], &header, 0, false};
+    struct inject_values v = {r->messages[i].values, r->values, false, r->allow_missing, r, &r->messages[i], &header, 0, false, 0};
     struct inject_values in_body = v;
     in_body.link = r->has_link;
     struct pr_buf text = {NULL, 0, 0}, html = {NULL, 0, 0};
-    bool kept = stamp != NULL || r->common == NULL;
+    bool kept = stamp != NULL;
     if (r->messages[i].own != NULL)
         ing_inject_apply_own(r->messages[i].own, &c, &header);
     if (r->fixed_subject)
@@ -62,6 +100,8 @@ static bool compose(struct inject_request *r, size_t i, const struct inject_stam
     bool ok = ing_inject_fill_header(r, &v, &c, &header) && fill(r, &in_body, false, &c.text, kept ? &text : NULL) &&
               fill(r, &in_body, true, &c.html, kept ? &html : NULL);
     ok = ok && (r->limits.links || !r->messages[i].has_link || ing_inject_refuse_dead_link(r));
+    if (stamp == NULL)
+        r->messages[i].size_bytes = size_of(r, in_body.measured);
     if (ok && stamp != NULL) {
         c.to = r->messages[i].to;
         c.date = date_of(r, i, stamp);

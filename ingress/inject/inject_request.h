@@ -45,6 +45,7 @@ struct inject_message {
     const struct inject_own *own; /* NULL: nothing */
     bool utf8;              /* of an entry of `recipients`: its addresses need SMTPUTF8 */
     bool has_link;          /* a value has brought the unsubscribe link; known after ing_inject_check */
+    size_t size_bytes;      /* about; known after ing_inject_check, which does not make the message */
     size_t line;            /* in a stream; from 1 */
     struct inject_fault fault;
 };

@@ -136,6 +136,23 @@ static bool take_share(struct delivery *d, size_t bytes)
     return true;
 }
 
+/* A small request can describe a large message, so the memory for making it is taken first. For a moment its texts
+ * exist twice; that may exceed the budget, or a message that fits could not be made. */
+static enum ing_spool_status make_in_budget(struct delivery *d, size_t i, struct pr_slice id, struct pr_buf *out)
+{
+    size_t bytes = d->request.messages[i].size_bytes > INJECT_SMALL_BYTES ? d->request.messages[i].size_bytes : 0;
+    if (bytes == 0)
+        return make_content(d, i, id, out) ? ING_SPOOL_OK : ING_SPOOL_INVALID;
+    if (!take_share(d, bytes))
+        return ING_SPOOL_OVER_SHARE;
+    if (!take_memory(d, bytes))
+        return ING_SPOOL_MEMORY;
+    budget_force(budget_of(d->in), bytes);
+    bool made = make_content(d, i, id, out);
+    budget_give(budget_of(d->in), 2 * bytes);
+    return made ? ING_SPOOL_OK : ING_SPOOL_INVALID;
+}
+
 static void inject_delivery_give(struct delivery *d, size_t i, struct worker *w)
 {
     struct injection *one = &d->list[i];
@@ -185,10 +202,11 @@ static bool send_one(struct delivery *d, size_t i, struct worker *w)
     bool bad = d->request.messages[i].fault.status != 0;
     if (!bad)
         make_name(d, i, &one->token, id);
-    if (bad || !make_content(d, i, pr_slice(id, ID_LEN), &one->body)) {
+    enum ing_spool_status made = bad ? ING_SPOOL_INVALID : make_in_budget(d, i, pr_slice(id, ID_LEN), &one->body);
+    if (made != ING_SPOOL_OK) {
         pr_buf_fini(&one->body);
-        one->status = ING_SPOOL_INVALID;
-        return false;
+        one->status = made;
+        return made != ING_SPOOL_INVALID;
     }
     enum pr_fault_then then = ing_inject_faults(d, i);
     if (then == PR_FAULT_REFUSE) {
@@ -226,8 +244,9 @@ static size_t first_size(struct delivery *d)
 {
     static const char id[ID_LEN + 1] = "00000000000000000000000000000000";
     struct pr_buf content = {0};
-    size_t size =
-        d->request.messages[0].fault.status == 0 && make_content(d, 0, pr_slice_str(id), &content) ? content.len : 0;
+    const struct inject_message *first = &d->request.messages[0];
+    enum ing_spool_status made = first->fault.status == 0 ? make_in_budget(d, 0, pr_slice_str(id), &content) : ING_SPOOL_INVALID;
+    size_t size = made == ING_SPOOL_OK ? content.len : made == ING_SPOOL_INVALID ? 0 : first->size_bytes;
     pr_buf_fini(&content);
     pr_buf_clear(&d->request.error); /* sending finds it again */
     return size;
