@@ -13,6 +13,14 @@ static struct ing_denial limited(const char *rule, const char *code, unsigned re
     return (struct ing_denial){rule, {452, "4.7.1", text}, 429, code, retry_after_s};
 }
 
+/* A client that waits for longer than the refill would stay below its rate. */
+static unsigned rate_retry_s(const struct ing_admission *a)
+{
+    enum { MOST_S = 30 };
+    uint64_t half_s = a->refill_ms / 2000;
+    return a->refill_ms == 0 || half_s > MOST_S ? MOST_S : half_s > 0 ? (unsigned)half_s : 1;
+}
+
 /* The shard applies the same rule to what is queued, which only it knows. */
 static bool fits_empty_queue(const struct ing_admission *a)
 {
@@ -41,9 +49,10 @@ struct ing_denial ing_admit(const struct ing_admission *a)
     case ING_LIMIT_UNKNOWN:
         return later("rates_unanswered", "The limits of this account cannot be checked now, try again later");
     case ING_LIMIT_RATE:
-        return limited("rate", "rate_limited", 30, a->text);
+        return limited("rate", "rate_limited", rate_retry_s(a), a->text);
     case ING_LIMIT_INTAKE_RATE:
-        return limited("intake_rate", "rate_limited", 30, "This account has reached its intake rate, try again later");
+        return limited("intake_rate", "rate_limited", rate_retry_s(a),
+                       "This account has reached its intake rate, try again later");
     case ING_LIMIT_MONTHLY_QUOTA:
         return limited("monthly_quota", "monthly_quota", 3600,
                        a->reserve_percent == 0

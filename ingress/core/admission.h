@@ -22,7 +22,8 @@ struct ing_admission {
     uint64_t queue_messages, queue_bytes; /* of the plan */
     unsigned reserve_percent;             /* see plan_reserve */
     enum ing_limit exceeded;
-    const char *text; /* the explanation of the ownership, or of a rule of ingress.rates */
+    uint64_t refill_ms; /* how long the exceeded rate takes to allow a whole burst again; 0: not known */
+    const char *text;   /* the explanation of the ownership, or of a rule of ingress.rates */
 };
 
 struct ing_denial {

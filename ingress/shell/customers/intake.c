@@ -42,6 +42,7 @@ static void conclude(struct intake *in)
                           : by == &in->rate ? ING_LIMIT_INTAKE_RATE
                                             : ING_LIMIT_RATE;
         facts->text = by->refusal.text;
+        facts->refill_ms = by->limit.per_ms * by->limit.burst / by->limit.count;
         pr_metric_add(in->worker->shared->metrics, IM_RATE_LIMITED, by->of, by->by, 0, 1);
     } else if (pr_config_events_on(in->config)) {
         warn_of_rate(in);
