@@ -132,6 +132,7 @@ static void ack_encode(struct wire_encoder *e, const struct wire_msg *m, Postrid
         p->items[i]->msg_id = a->items[i].msg_id;
         p->items[i]->repeated = a->items[i].repeated;
         p->items[i]->found = pb_from(a->items[i].found);
+        p->items[i]->uncertain = a->items[i].uncertain;
         const struct wire_backlog *b = &a->items[i].backlog;
         p->items[i]->backlog = b->id;
         p->items[i]->backlog_pool = b->pool;
@@ -153,6 +154,7 @@ static int ack_decode(struct wire_decoder *d, const Postrider__Frame *frame, str
         items[i].msg_id = p->items[i]->msg_id;
         items[i].repeated = p->items[i]->repeated;
         items[i].found = pb_slice(p->items[i]->found);
+        items[i].uncertain = p->items[i]->uncertain;
         const Postrider__EnqueueAckItem *x = p->items[i];
         items[i].backlog = (struct wire_backlog){x->backlog,           x->backlog_pool, x->waiting_here,
                                                  x->waiting_elsewhere, x->room,         x->shared_room};

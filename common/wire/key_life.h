@@ -9,7 +9,8 @@ enum wire_key_life {
     WIRE_KEY_LIFE_NR,
 };
 
-/* A day and a week, with a margin for jobs that run at the same time each day or week. */
+/* A day and a week, with a margin for jobs that run at the same time each day or week. The week counts only
+ * while a cluster has members of 0.6.0; then readers last as scheduler/shard/campaigns/shard_readers.h says. */
 enum { WIRE_KEY_MAILING_MS = 26 * 3600 * 1000, WIRE_KEY_READER_MS = 8 * 24 * 3600 * 1000 };
 enum { WIRE_KEY_READER_REQUEST = 1 }; /* the letter may change, so all requests for a reader have this fingerprint */
 

@@ -225,6 +225,7 @@ struct wire_enqueue_ack_item {
     bool repeated;   /* OK: its token was known */
     struct wire_backlog backlog;
     struct pr_slice found; /* for each of `tokens` that is known: its index (le32), message and request (le64) */
+    bool uncertain;        /* with `tokens` of readers: the shard may have lost some */
 };
 struct wire_enqueue_ack {
     uint32_t shard;
@@ -614,7 +615,7 @@ void pr_wire_group_encode(const struct mail_group *g, struct pr_buf *out);
 PR_MUST_USE int pr_wire_group_decode(struct pr_slice in, struct pr_arena *arena, struct mail_group *ret);
 
 /* Text form of a queue id: 16 characters of Crockford's base32 (shard 16 bits, msg id 64 bits). Parsing ignores case. */
-enum { WIRE_QUEUE_ID_LEN = 16 };
+enum { WIRE_QUEUE_ID_LEN = 16, WIRE_ID_TIME_SHIFT = 22 /* a msg_id begins with the time in milliseconds */ };
 void pr_wire_queue_id_format(uint32_t shard, uint64_t msg_id, char out[WIRE_QUEUE_ID_LEN + 1]);
 PR_MUST_USE int pr_wire_queue_id_parse(struct pr_slice text, uint32_t *ret_shard, uint64_t *ret_msg_id);
 

@@ -11,6 +11,7 @@
 #include "common/net/problems.h"
 #include "common/sys/clock.h"
 #include "scheduler/state/suspension.h"
+#include "scheduler/storage/queue/campaigns/reader_rows.h"
 #include "scheduler/storage/queue/event_jump.h"
 
 enum { COMMIT_MS = 10000, BATCH_COMMANDS = 1000, GAP_PROBLEM_MS = 3600 * 1000 };
@@ -20,8 +21,11 @@ struct repair {
     struct reverted_shard of;
     uint64_t diverges_at; /* the number of a row */
     uint64_t replaced;    /* the message whose REPLACE has just ended its recipients; 0: none */
+    bool knows_readers;   /* all its replicas understand CMD_READERS */
+    bool lost_readers;
     struct cmd_batch batch;
     struct pr_buf row;
+    struct pr_arena arena;
 };
 
 /* NULL: this node no longer leads it. Otherwise leave the follower afterwards. */
@@ -100,12 +104,22 @@ static int repeat_entry(struct repair *r, struct pr_slice entry)
     return rc;
 }
 
+/* Also for mail that was accepted after the snapshot, so that another run of its campaign sends no second copy. */
+static int restore_reader(struct repair *r, const struct journal_record *x, uint64_t time_ms)
+{
+    if (r->knows_readers || pr_slice_starts(x->bytes, pr_row_prefix(ROW_READER)))
+        return add(r, (struct cmd){CMD_READERS, .readers = {CMD_READERS_RESTORE, x->bytes, time_ms, x->msg_id}});
+    r->lost_readers = true;
+    return 0;
+}
+
 static int on_record(struct replay *p, const struct journal_record *x, uint64_t time_ms)
 {
     struct repair *r = pr_container_of(p, struct repair, replay);
-    (void)time_ms;
     if (x->type == JOURNAL_COMMAND)
         return repeat_entry(r, x->bytes);
+    if (x->type == JOURNAL_FINISHED && x->bytes.len > 0)
+        PR_TRY(restore_reader(r, x, time_ms));
     if (x->type == JOURNAL_ACCEPTED)
         r->replaced = 0;
     if (x->type == JOURNAL_ACCEPTED && x->group == 0) /* from here on, an id may stand for other mail in this shard */
@@ -179,16 +193,24 @@ static void list_lost(struct repair *r)
 
 static int repair(struct repair *r, struct stored_journal *j, struct pr_buf *reterr)
 {
+    struct shard *s = enter(r);
+    if (s == NULL)
+        return PR_ENOTLEADER;
+    r->knows_readers = pr_row_number(sched_shard_stage(s), ROW_READERS_SINCE) != 0;
+    sched_follower_leave(r->of.follower);
     PR_TRY(sched_replay_begin(&r->replay));
     PR_TRY(sched_stored_read(j, reterr));
     sched_stored_seek(j, &r->replay, r->of.journal.since_ms, r->of.journal.first);
     PR_TRY(sched_stored_replay(j, &r->replay, reterr));
     PR_TRY(repeat_own_commands(r));
-    struct shard *s = enter(r);
+    const bool has_gap = r->replay.gaps->n > 0 || j->heads[r->of.shard].segment.since_ms != r->of.journal.since_ms;
+    if (has_gap || r->lost_readers)
+        PR_TRY(add(r, pr_readers_lost(pr_clock_now().wall, &r->arena)));
+    s = enter(r);
     if (s == NULL)
         return PR_ENOTLEADER;
     list_lost(r);
-    if (r->replay.gaps->n > 0 || j->heads[r->of.shard].segment.since_ms != r->of.journal.since_ms)
+    if (has_gap)
         pr_problem(r->of.node->log, PR_PROBLEM_JOURNAL_BEHIND, PR_SLICE_LIT("repair"), GAP_PROBLEM_MS,
                    "The journal of shard %u has a gap after the snapshot, so the repair is incomplete. Mail from the "
                    "snapshot may be sent again: review it with `postrider msg list` before you resume delivery.",
@@ -212,6 +234,7 @@ int sched_journal_repair(const struct reverted_shard *of, struct pr_buf *reterr)
     pr_storage_names_fini(&j.names);
     pr_buf_fini(&r.batch.buf);
     pr_buf_fini(&r.row);
+    pr_arena_fini(&r.arena);
     pr_free(gaps.of);
     return rc;
 }

@@ -6,7 +6,6 @@
 #include "common/wire/messages.h"
 #include "scheduler/journal/undo.h"
 #include "scheduler/storage/queue/queue_read.h"
-#include "scheduler/storage/queue/tokens.h"
 
 enum { LEASES = 256 /* in one entry */ };
 
@@ -78,8 +77,11 @@ static int finish(struct replay *r, const struct journal_record *x, uint64_t tim
 
 static int apply_recipients(struct replay *r, const struct journal_record *x, uint64_t time_ms)
 {
-    if (r->fsm != NULL && x->type == JOURNAL_FINISHED && x->bytes.len > 0)
-        pr_fsm_restore_reader(r->fsm, x->bytes, x->msg_id, time_ms);
+    if (r->fsm != NULL && x->type == JOURNAL_FINISHED && x->bytes.len > 0) {
+        const struct cmd reader = {CMD_READERS, .readers = {CMD_READERS_RESTORE, x->bytes, time_ms, x->msg_id}};
+        PR_TRY(pr_cmd_batch_add(&r->batch, &reader));
+        PR_TRY(apply_batch(r, time_ms));
+    }
     int rc = r->fsm == NULL ? PR_ENOTFOUND : find_group(r, x);
     if (rc != PR_ENOTFOUND)
         return rc == 0 && x->type == JOURNAL_FINISHED ? finish(r, x, time_ms) : rc;

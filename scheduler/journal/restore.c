@@ -176,6 +176,11 @@ int sched_journal_catch_up(struct journal_restore *r, uint32_t shard, struct fsm
     return PR_ENOTFOUND;
 }
 
+bool sched_journal_restore_is_whole(const struct journal_restore *r)
+{
+    return r->gaps.n == 0 && r->n_shards <= r->source.n_shards;
+}
+
 /* ---- the report ---- */
 
 static void say_gap(const struct journal_gap *g, struct pr_buf *out)

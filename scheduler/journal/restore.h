@@ -35,6 +35,8 @@ PR_MUST_USE int sched_journal_restore_added(struct journal_restore *r, uint32_t 
  * is shard 0, read the erasures first. PR_ENOTFOUND: there is nothing. */
 PR_MUST_USE int sched_journal_catch_up(struct journal_restore *r, uint32_t shard, struct fsm *f, struct pr_buf *reterr);
 PR_MUST_USE int sched_journal_read_erasures(struct journal_restore *r, struct stage *zero, struct pr_buf *reterr);
+/* False: the journal has a gap, or has deliveries of shards that were added after the backup. */
+bool sched_journal_restore_is_whole(const struct journal_restore *r);
 /* Appends lines for the operator. False: the journal has a gap. */
 bool sched_journal_restore_report(const struct journal_restore *r, struct pr_buf *out);
 

@@ -83,7 +83,7 @@ int sched_undo_filter(struct stage *state, struct pr_slice entry, bool keeps_add
     if (rc == 0 &&
         ((c.type == CMD_HEARD && keep_suppressions(&c.heard.items, &arena)) ||
          (c.type == CMD_CUSTOMERS && keep_customers(state, &c.customers, keeps_additions, tenants, &arena)) ||
-         (c.type == CMD_ERASE && erases_person(c.erase, &arena))))
+         (c.type == CMD_ERASE && erases_person(c.erase, &arena)) || c.type == CMD_READERS))
         rc = pr_cmd_batch_add(out, &c);
     pr_arena_fini(&arena);
     return rc;

@@ -16,6 +16,7 @@
 #include "scheduler/shard/stale/pause.h"
 #include "scheduler/shard/writes.h"
 #include "scheduler/state/keyring.h"
+#include "scheduler/storage/queue/campaigns/reader_rows.h"
 
 #define SUBJECT PR_SLICE_LIT("backup.to")
 
@@ -153,6 +154,9 @@ static bool compare(struct uploader *u, struct round *r, uint32_t shard, const s
     }
     const struct reverted_shard reverted = {&u->follower, &u->node, u->storage, u->cluster_id, shard, t.journal};
     if (standing != STANDING_GOOD && r->fence.fence.repairs && sched_journal_repair(&reverted, &r->error) != 0)
+        return false;
+    if (standing != STANDING_GOOD && !r->fence.fence.repairs &&
+        !commit(u, shard, pr_readers_lost((pr_wall){now_ms}, &r->arena)))
         return false;
     w->epoch = epoch;
     return (standing == STANDING_GOOD || restart_journal(u, shard, &t)) &&

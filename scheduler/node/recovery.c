@@ -10,6 +10,7 @@
 #include "scheduler/member/recovery.h"
 #include "scheduler/node/recovery_journal.h"
 #include "scheduler/node/replica_start.h"
+#include "scheduler/storage/queue/campaigns/reader_rows.h"
 #include "scheduler/storage/queue/event_jump.h"
 #include "scheduler/storage/queue/rows.h"
 #include "scheduler/storage/raft/raft_seed.h"
@@ -99,6 +100,10 @@ static int amend(void *data, struct stage *state, struct cmd_batch *batch)
     struct pr_buf record = {0};
     PR_TRY(pr_events_jump(state, pr_clock_now().wall.ms, batch));
     PR_TRY(add_row(b, &(struct pr_row){ROW_EPOCH, .mark = {pr_clock_now().wall.ms}}, batch));
+    if (b->order->abandoned || b->order->stale) {
+        const struct cmd lost = pr_readers_lost(pr_clock_now().wall, &b->arena);
+        PR_TRY(pr_cmd_batch_add(batch, &lost));
+    }
     pr_wire_cluster_encode(b->c, &record);
     PR_TRY(add_row(b, &(struct pr_row){ROW_CLUSTER, .bytes = pr_arena_take(&b->arena, &record)}, batch));
     return b->order->stale && b->order->shard < b->c->n_homes ? forget_loans(b, batch) : 0;

@@ -17,6 +17,7 @@
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
 #include "common/sys/file.h"
+#include "scheduler/storage/queue/campaigns/reader_rows.h"
 #include "scheduler/storage/raft/raft_seed.h"
 #include "common/conf/load.h"
 #include "common/sys/clock.h"
@@ -128,6 +129,10 @@ static int limit_positions(void *data, struct stage *state, struct cmd_batch *ba
     PR_TRY(sched_journal_pause(state, r->shard, r->from.place != NULL, batch));
     if (r->shard == 0)
         PR_TRY(sched_by_volume_day_restore(state, pr_clock_now().wall, batch));
+    if (r->journal == NULL || !r->from.saved[r->shard] || !sched_journal_restore_is_whole(r->journal)) {
+        const struct cmd lost = pr_readers_lost(pr_clock_now().wall, &r->arena);
+        PR_TRY(pr_cmd_batch_add(batch, &lost));
+    }
     PR_TRY(pr_events_jump(state, pr_clock_now().wall.ms, batch));
     return sched_positions_limit(state, &r->end, batch);
 }

@@ -56,6 +56,7 @@ struct shard {
     struct shard_blocked *blocked;
     struct shard_slow_paths *slow_paths;
     struct shard_campaigns *campaigns;
+    struct shard_readers *readers;
     struct shard_cancels *cancels;
     struct shard_catch_up *catch_up;
     struct shard_hours *hours;

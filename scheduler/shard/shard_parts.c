@@ -53,6 +53,7 @@ const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_demand_part,
     &sched_shard_jobs_part,
     &sched_shard_campaigns_part,
+    &sched_shard_readers_part,
     &sched_shard_pools_part,
     &sched_shard_pool_changes_part,
     &sched_shard_sites_part,

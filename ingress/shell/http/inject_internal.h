@@ -88,6 +88,7 @@ struct delivery {
     struct pr_slice key; /* Idempotency-Key, or empty */
     enum wire_key_life key_life; /* WIRE_KEY_READER: the key is the campaign */
     struct token_entry *tokens;  /* with a key: one per message */
+    bool uncertain;              /* the queue may have lost readers of the campaign */
     bool dry_run;
     uint64_t key_id;     /* the key as inject_keys knows it */
     uint64_t fingerprint; /* of the request, if there is a key */

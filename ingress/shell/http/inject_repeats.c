@@ -7,11 +7,11 @@
 #include "ingress/shell/customers/errands.h"
 #include "ingress/shell/http/inject_internal.h"
 
-/* All credentials of a tenant give the same token, so one may be replaced in the middle of a campaign. */
-static bool derive_for_reader(const struct delivery *d, size_t i, unsigned char ret[PR_TOKEN_HASH_LEN])
+/* All who send for a tenant get the same token, so one may go on where another has stopped. */
+static bool derive_for_reader(const struct delivery *d, size_t i, uint64_t generation,
+                              unsigned char ret[PR_TOKEN_HASH_LEN])
 {
-    const struct principal tenant = {
-        .name = PR_SLICE_LIT(""), .marks = d->marked.marks, .generation = d->token->generation};
+    const struct principal tenant = {.name = PR_SLICE_LIT(""), .marks = d->marked.marks, .generation = generation};
     struct pr_buf text = {0};
     pr_buf_printf(&text, "%.*s\n", PR_SLICE_ARG(d->key));
     pr_mail_suppression_address(d->request.messages[i].rcpts[0].address, &text);
@@ -22,12 +22,12 @@ static bool derive_for_reader(const struct delivery *d, size_t i, unsigned char 
 
 /* In a stream the place of a recipient does not count, so that a client can send only the rest, or the list in another
  * order. */
-static bool derive_token(const struct delivery *d, size_t i, unsigned char ret[PR_TOKEN_HASH_LEN])
+static bool derive_token(const struct delivery *d, size_t i, uint64_t generation, unsigned char ret[PR_TOKEN_HASH_LEN])
 {
     struct pr_buf text = {0};
     bool by_address = d->manner != NULL && d->manner->by_address;
     if (d->key_life == WIRE_KEY_READER)
-        return derive_for_reader(d, i, ret);
+        return derive_for_reader(d, i, generation, ret);
     if (!d->request.streamed && !by_address)
         return pr_token_derive(d->token, d->key, i, ret);
     pr_buf_printf(&text, "%.*s\n", PR_SLICE_ARG(d->key));
@@ -46,30 +46,44 @@ static const struct inject_outcome *look_up(struct delivery *d, struct token_ent
         503, "unavailable", "a part of the queue does not answer, and may have these messages already"};
     do {
         struct token_lookup l = {.entries = entries, .n = n, .life = d->key_life};
+        if (d->key_life == WIRE_KEY_READER) {
+            l.tenant = d->marked.marks.of[MAIL_MARK_TENANT];
+            l.campaign = pr_slice_head(d->key, MAIL_CAMPAIGN_MAX);
+        }
         ing_errand_tokens(d->worker, &l);
+        d->uncertain |= l.uncertain;
         if (!l.incomplete || (!l.moved && d->key_life != WIRE_KEY_READER))
             return NULL;
     } while (ing_inject_wait(d->in, until));
     return &unsure;
 }
 
-const struct inject_outcome *ing_inject_find_repeats(struct delivery *d)
+static const struct inject_outcome *find(struct delivery *d, uint64_t generation)
 {
     const pr_mono until = pr_mono_add(pr_clock_now().mono, ING_LOST_MS);
     const struct inject_outcome *trouble = NULL;
     size_t n = d->request.n_messages;
-    if (d->key.len == 0)
-        return NULL;
-    pr_free(d->tokens);
-    d->tokens = pr_calloc(n, sizeof *d->tokens);
     for (size_t i = 0; i < n; i++) {
         unsigned char hash[PR_TOKEN_HASH_LEN] = {0};
-        d->tokens[i].wanted = d->request.messages[i].fault.status == 0 && derive_token(d, i, hash);
+        d->tokens[i].wanted = d->request.messages[i].fault.status == 0 && derive_token(d, i, generation, hash);
         memcpy(d->tokens[i].token.bytes, hash, sizeof d->tokens[i].token.bytes);
     }
     for (size_t at = 0; at < n && trouble == NULL; at += TOKEN_LOOKUP_MAX)
         trouble = look_up(d, d->tokens + at, PR_MIN(n - at, (size_t)TOKEN_LOOKUP_MAX), until);
     return trouble;
+}
+
+const struct inject_outcome *ing_inject_find_repeats(struct delivery *d)
+{
+    const struct inject_outcome *trouble = NULL;
+    if (d->key.len == 0)
+        return NULL;
+    pr_free(d->tokens);
+    d->tokens = pr_calloc(d->request.n_messages, sizeof *d->tokens);
+    /* Under a reused tenant name, 0.6.0 stored other tokens for the readers of a credential. */
+    if (d->key_life == WIRE_KEY_READER && d->token->generation != 0)
+        trouble = find(d, d->token->generation);
+    return trouble != NULL ? trouble : find(d, 0);
 }
 
 bool ing_inject_is_repeat(const struct delivery *d, size_t i)

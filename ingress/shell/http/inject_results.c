@@ -97,7 +97,8 @@ static void add_message(struct delivery *d, size_t i)
     all->stored |= ok || one->status == ING_SPOOL_UNKNOWN;
     pr_json(&all->list, J_OPEN_OBJECT(NULL), J_IF(m->line > 0, J_UINT("line", m->line)),
             J_IF(ok && one->id[0] != '\0', J_STR("id", one->id)),
-            J_IF(d->key_life == WIRE_KEY_READER && ing_inject_is_repeat(d, i), J_BOOL("repeated", true)));
+            J_IF(d->key_life == WIRE_KEY_READER && ing_inject_is_repeat(d, i), J_BOOL("repeated", true)),
+            J_IF(ok && d->uncertain && !ing_inject_is_repeat(d, i), J_BOOL("uncertain", true)));
     if (!ok)
         add_failure(d, i);
     if (one->suppressed.len > 0 && (m->line == 0 || explained))

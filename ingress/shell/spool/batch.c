@@ -41,6 +41,10 @@ static void fill_item(struct upload *u, struct pr_arena *arena, struct wire_enqu
     if (u->item.asking) {
         *it = (struct wire_enqueue_item){
             .token = u->token, .request = u->request, .key_life = u->key_life, .only_asks = true};
+        if (u->key_life == WIRE_KEY_READER) {
+            it->tenant = pr_slice(meta + u->meta.tenant_at, u->meta.tenant_len);
+            it->campaign = pr_slice(meta + u->meta.campaign_at, u->meta.campaign_len);
+        }
         return;
     }
     *it = (struct wire_enqueue_item){
@@ -189,7 +193,7 @@ void ing_batch_on_ack(struct spool *sp, const struct pr_link *from, const struct
         if (u != NULL && a->status == WIRE_ACK_NO_DICTIONARY)
             u->packing.body.missed++;
         if (u != NULL && u->meta.looks_up)
-            ing_token_lookup_hear(u, a->found);
+            ing_token_lookup_hear(u, a);
         if (u == NULL)
             continue;
         enum ing_fate fate = ing_book_answer(&sp->book, &u->item, from->node, ack->shard, answers[a->status], now);

@@ -45,11 +45,12 @@ static void add_entry(struct spool *sp, struct token_lookup *l, struct question 
     pr_buf_append(&q->upload->meta.bytes, e->token.bytes, sizeof e->token.bytes);
 }
 
+/* A campaign that is run again and again keeps its readers for any time. */
 static bool have_keys_moved(const struct wire_key_owners *k, enum wire_key_life life)
 {
-    uint64_t life_ms = life == WIRE_KEY_READER ? WIRE_KEY_READER_MS : WIRE_KEY_MAILING_MS;
-    return life != WIRE_KEY_BRIEF &&
-           (!pr_bits_equal(&k->now, &k->before) || pr_clock_now().wall.ms < k->until_ms + life_ms);
+    bool lately =
+        life == WIRE_KEY_READER ? k->until_ms != 0 : pr_clock_now().wall.ms < k->until_ms + WIRE_KEY_MAILING_MS;
+    return life != WIRE_KEY_BRIEF && (!pr_bits_equal(&k->now, &k->before) || lately);
 }
 
 /* New mailings must not wait for a lost shard whose keys the others have taken over. A mailing counts as new if the
@@ -92,15 +93,21 @@ bool ing_token_lookup_begin(struct spool *sp, struct token_lookup *l)
 void ing_token_lookup_fill(const struct upload *u, struct wire_enqueue_item *ret)
 {
     const struct question *q = u->owner;
-    *ret = (struct wire_enqueue_item){
-        .token = u->token, .only_asks = true, .key_life = q->of->life, .tokens = pr_buf_slice(&u->meta.bytes)};
+    *ret = (struct wire_enqueue_item){.token = u->token,
+                                      .only_asks = true,
+                                      .key_life = q->of->life,
+                                      .tenant = q->of->tenant,
+                                      .campaign = q->of->campaign,
+                                      .tokens = pr_buf_slice(&u->meta.bytes)};
 }
 
-void ing_token_lookup_hear(const struct upload *u, struct pr_slice found)
+void ing_token_lookup_hear(const struct upload *u, const struct wire_enqueue_ack_item *ack)
 {
     const struct question *q = u->owner;
+    struct pr_slice found = ack->found;
     uint32_t index;
     uint64_t msg_id, request;
+    q->of->uncertain |= ack->uncertain;
     while (pr_get_le32(&found, &index) == 0 && index < q->n && pr_get_le64(&found, &msg_id) == 0 &&
            pr_get_le64(&found, &request) == 0) {
         pr_wire_queue_id_format(u->item.shard, msg_id, q->entries[index]->id);

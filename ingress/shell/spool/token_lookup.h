@@ -22,11 +22,13 @@ struct token_lookup {
     struct token_entry *entries;
     size_t n;
     enum wire_key_life life;
+    struct pr_slice tenant, campaign; /* of readers */
     void (*done)(void *data);
     void *data;
     /* The result. */
     bool moved;      /* all shards were asked */
     bool incomplete; /* one that may know some has not answered */
+    bool uncertain;  /* one may have lost some */
     /* Private. */
     bool skipped_lost;
     unsigned waiting;
@@ -37,7 +39,7 @@ bool ing_token_lookup_begin(struct spool *sp, struct token_lookup *l);
 
 /* For the spool. */
 void ing_token_lookup_fill(const struct upload *u, struct wire_enqueue_item *ret);
-void ing_token_lookup_hear(const struct upload *u, struct pr_slice found);
+void ing_token_lookup_hear(const struct upload *u, const struct wire_enqueue_ack_item *ack);
 void ing_token_lookups_tick(struct spool *sp, pr_mono now);
 
 #endif

@@ -117,10 +117,13 @@ static int write_message(struct undo *u, struct cmd_enqueue e, const struct pr_s
 }
 
 /* The deletion has freed a reader for the next `campaign send`. Whichever comes first, that or the undo, gives the
- * reader the one copy. The token must outlast the message, or it would not recognise a repeated undo. */
+ * reader the one copy. The token must outlast the message, or it would not recognise a repeated undo; one of 0.6.0 may
+ * not. */
 static void use_readers_token(const struct qread_msg *s, struct cmd_enqueue *e)
 {
-    if (s->reader_key.len < sizeof e->token.bytes || s->expiry_ms - s->received_ms > WIRE_KEY_READER_MS)
+    bool outlasts = pr_slice_starts(s->reader_key, pr_row_prefix(ROW_READER)) ||
+                    s->expiry_ms - s->received_ms <= WIRE_KEY_READER_MS;
+    if (s->reader_key.len < sizeof e->token.bytes || !outlasts)
         return;
     memcpy(e->token.bytes, s->reader_key.ptr + s->reader_key.len - sizeof e->token.bytes, sizeof e->token.bytes);
     e->lasting = false;
@@ -172,6 +175,8 @@ static int on_record(struct replay *r, const struct journal_record *x, uint64_t 
     struct ended_message *m = &p->message;
     if (x->msg_id != m->id || time_ms != m->ended_ms)
         PR_TRY(close_message(p));
+    if (x->type == JOURNAL_COMMAND && r->fsm != NULL && time_ms >= p->since_ms)
+        PR_TRY(sched_undo_readers(p->u, pr_fsm_stage(r->fsm), x->bytes, time_ms));
     if (x->type == JOURNAL_ACCEPTED) /* requeued or redirected: other recipients have taken their place */
         forget(m);
     if (x->type != JOURNAL_FINISHED || x->event == MAIL_EVENT_DELIVERED || time_ms < p->since_ms)

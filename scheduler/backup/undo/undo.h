@@ -39,6 +39,9 @@ bool sched_undo_includes(const struct undo *u, struct pr_slice tenant);
 
 /* customers.c. `saved` is shard 0 as it would be without the deletions. */
 PR_MUST_USE int sched_undo_customers(struct undo *u, struct stage *saved);
+/* readers.c. Call this before a command of the journal is applied to `saved`. If it deletes a tenant, the readers of
+ * its campaigns are brought back. */
+PR_MUST_USE int sched_undo_readers(struct undo *u, struct stage *saved, struct pr_slice entry, uint64_t time_ms);
 /* mail.c. Runs the replay, which has not begun, and queues the mail that has ended undelivered in that period. */
 PR_MUST_USE int sched_undo_mail(struct undo *u, const struct replay *p, uint64_t since_ms, uint64_t until_ms);
 

@@ -5,6 +5,7 @@
 
 #include "common/wire/key_owners.h"
 #include "scheduler/member/key_moves.h"
+#include "scheduler/shard/campaigns/shard_readers.h"
 #include "scheduler/shard/cluster/shard_life.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
@@ -63,27 +64,43 @@ struct look_up {
     uint64_t request;
     enum wire_key_life life;
     enum wire_ack_status if_unknown;
+    struct readers_id readers;
+    uint64_t old_from_ms;
 };
+_Static_assert(sizeof(struct look_up) <= WAITER_DATA_MAX, "it is kept in its entry");
 
-enum wire_ack_status sched_shard_answer_for_token(struct shard *s, const struct wire_enqueue_item *it,
-                                                  enum wire_ack_status if_unknown, uint64_t *ret_msg_id)
+static struct look_up look_up_of(struct shard *s, const struct shard_asker *asker, const struct wire_enqueue_item *it,
+                                 enum wire_ack_status if_unknown)
 {
-    struct fsm_token first = {.life = it->key_life};
+    const struct reader_search q = sched_shard_readers_of(s, it);
+    return (struct look_up){*asker, it->request, it->key_life, if_unknown, q.own.id, q.old_from_ms};
+}
+
+static enum wire_ack_status answer_for(struct shard *s, const struct look_up *l, uint64_t *ret_msg_id)
+{
+    struct fsm_token first = {.life = l->life, .readers = {.own.id = l->readers, .old_from_ms = l->old_from_ms}};
     uint64_t now_ms = sched_shard_now(s).wall.ms;
-    memcpy(first.token.bytes, it->token.bytes, sizeof first.token.bytes);
+    memcpy(first.token.bytes, l->asker.token.bytes, sizeof first.token.bytes);
     pr_stage_lock(s->stage);
     int rc = pr_fsm_find_token(s->fsm, &first, now_ms);
     pr_stage_unlock(s->stage);
     if (rc != 0)
-        return rc == PR_ENOTFOUND ? if_unknown : WIRE_ACK_BUSY;
+        return rc == PR_ENOTFOUND ? l->if_unknown : WIRE_ACK_BUSY;
     *ret_msg_id = first.msg_id;
-    return first.request != 0 && it->request != 0 && first.request != it->request ? WIRE_ACK_TAKEN : WIRE_ACK_OK;
+    return first.request != 0 && l->request != 0 && first.request != l->request ? WIRE_ACK_TAKEN : WIRE_ACK_OK;
+}
+
+enum wire_ack_status sched_shard_answer_for_token(struct shard *s, const struct wire_enqueue_item *it,
+                                                  enum wire_ack_status if_unknown, uint64_t *ret_msg_id)
+{
+    const struct look_up l = look_up_of(s, &(struct shard_asker){.token = it->token}, it, if_unknown);
+    return answer_for(s, &l, ret_msg_id);
 }
 
 void sched_shard_answer_for_tokens(struct shard *s, const struct peer *from, const struct wire_enqueue_item *it)
 {
     struct wire_enqueue_ack_item ack = {.token = it->token, .status = WIRE_ACK_OK};
-    struct fsm_token t = {.life = it->key_life};
+    struct fsm_token t = {.life = it->key_life, .readers = sched_shard_readers_of(s, it)};
     struct pr_buf found = {0};
     uint64_t now_ms = sched_shard_now(s).wall.ms;
     pr_stage_lock(s->stage);
@@ -100,6 +117,8 @@ void sched_shard_answer_for_tokens(struct shard *s, const struct peer *from, con
     }
     pr_stage_unlock(s->stage);
     ack.found = pr_buf_slice(&found);
+    if (it->key_life == WIRE_KEY_READER)
+        ack.uncertain = sched_shard_readers_asked(s, it, &t.readers);
     sched_shard_acknowledge_now(s, from, &ack);
     pr_buf_fini(&found);
 }
@@ -107,18 +126,17 @@ void sched_shard_answer_for_tokens(struct shard *s, const struct peer *from, con
 static void look_up(struct shard *s, void *data, int error)
 {
     const struct look_up *l = data;
-    const struct wire_enqueue_item it = {.token = l->asker.token, .request = l->request, .key_life = l->life};
     uint64_t msg_id = 0;
     enum wire_ack_status status = sched_shard_ack_of_error(error);
     if (error == 0)
-        status = sched_shard_answer_for_token(s, &it, l->if_unknown, &msg_id);
+        status = answer_for(s, l, &msg_id);
     sched_shard_acknowledge(s, &l->asker, status, msg_id);
 }
 
 void sched_shard_turn_away(struct shard *s, const struct shard_asker *asker, const struct wire_enqueue_item *it)
 {
     static const struct waiter_ops ops = {.size = sizeof(struct look_up), .ended = look_up};
-    struct look_up l = {*asker, it->request, it->key_life, sched_shard_why_not(s, it)};
+    struct look_up l = look_up_of(s, asker, it, sched_shard_why_not(s, it));
     if (sched_shard_put(s, &(struct pr_row){ROW_NOTHING, .gone = true}, &ops, &l) != 0)
         look_up(s, &l, PR_ETOOBIG);
 }

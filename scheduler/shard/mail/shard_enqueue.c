@@ -12,6 +12,7 @@
 #include "scheduler/shard/mail/shard_admission.h"
 #include "scheduler/shard/mail/shard_campaigns.h"
 #include "scheduler/shard/campaigns/shard_cancels.h"
+#include "scheduler/shard/campaigns/shard_readers.h"
 #include "scheduler/shard/mail/shard_content.h"
 #include "scheduler/shard/mail/shard_elsewhere.h"
 #include "scheduler/shard/mail/shard_repeat.h"
@@ -246,6 +247,8 @@ static void admit_item(struct shard *s, const struct shard_asker *asker, const s
     uint64_t first_id = 0;
     sched_shard_notice_queue(s, it->tenant);
     sched_shard_count_campaigns(s);
+    if (it->key_life == WIRE_KEY_READER)
+        sched_shard_readers_begin(s);
     enum wire_ack_status status = sched_shard_cancels_admit(s, it) ? sched_shard_judge_item(s, it) : WIRE_ACK_CANCELLED;
     if (status != WIRE_ACK_OK || it->body_id != 0)
         status = sched_shard_answer_for_token(s, it, status, &first_id);

@@ -37,6 +37,7 @@ const char *const pr_cmd_type_names[CMD_TYPE_NR] = {
     [CMD_CUSTOMERS] = "customers",
     [CMD_STATS] = "stats",
     [CMD_JOURNAL] = "journal",
+    [CMD_READERS] = "readers",
 };
 
 enum { HEADER_LEN = 24, NOW_AT = 8, ACKED_AT = 16, PAD = 8, HAS_REQUEST = 0x80, REQUEST_ROW = 0x40, HAS_KIND = 0x20 };
@@ -282,6 +283,17 @@ static void put_journal(struct pr_buf *b, const struct cmd_journal *c)
         pr_buf_len32(b, c->entry);
 }
 
+static int put_readers(struct pr_buf *b, const struct cmd_readers *c)
+{
+    if (!name_ok(c->key))
+        return PR_ETOOBIG;
+    pr_buf_u8(b, c->op);
+    pr_buf_len16(b, c->key);
+    pr_buf_le64(b, c->time_ms);
+    pr_buf_le64(b, c->msg_id);
+    return 0;
+}
+
 /* Nothing is written for a command that 0.6.0 knows. */
 static int put_part_of(struct pr_buf *b, struct pr_slice only, bool lets_finish)
 {
@@ -360,6 +372,8 @@ static int put_payload(struct pr_buf *b, const struct cmd *c)
     case CMD_STATS:
         put_stats(b, &c->stats);
         return 0;
+    case CMD_READERS:
+        return put_readers(b, &c->readers);
     case CMD_JOURNAL:
         put_journal(b, &c->journal);
         return 0;

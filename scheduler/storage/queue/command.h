@@ -25,11 +25,11 @@
 #include "common/base/slice.h"
 #include "common/mail/smtp/classify.h"
 #include "common/mail/envelope.h"
-#include "common/wire/key_life.h"
+#include "common/wire/messages.h"
 
 enum {
     CMD_VERSION = 1,
-    CMD_ID_TIME_SHIFT = 22,            /* ids begin with the time in milliseconds */
+    CMD_ID_TIME_SHIFT = WIRE_ID_TIME_SHIFT,
     CMD_ENTRY_SOFT_MAX = 256 * 1024,   /* soft limit: no more commands are added */
     CMD_ENTRY_HARD_MAX = 1024 * 1024,  /* hard limit */
     CMD_BODY_CHUNK_MAX = 256 * 1024,   /* one part of a body, or an inline body */
@@ -80,6 +80,7 @@ enum cmd_type {
     CMD_INDEX,     /* adds so many more messages to the index by tenant */
     CMD_ERASE,
     CMD_JOURNAL,
+    CMD_READERS,
     CMD_TYPE_NR,
 };
 extern const char *const pr_cmd_type_names[CMD_TYPE_NR];
@@ -301,6 +302,20 @@ struct cmd_journal {
     struct pr_slice entry;
 };
 
+/* Who has had a campaign (campaigns/reader_rows.h). Needs WIRE_LEVEL_0_7. */
+enum cmd_readers_op {
+    CMD_READERS_BEGIN,   /* from now on readers are stored by campaign. The next two imply this */
+    CMD_READERS_RENEW,   /* it was run, or had mail, at that time */
+    CMD_READERS_EXPIRE,  /* forgets it, unless it has mail or was renewed after that time */
+    CMD_READERS_RESTORE, /* the journal says that this reader has had the message */
+    CMD_READERS_OP_NR,
+};
+struct cmd_readers {
+    enum cmd_readers_op op;
+    struct pr_slice key; /* the campaign's id. RESTORE: the key of the reader's row */
+    uint64_t time_ms, msg_id;
+};
+
 /* A new leader announces its term, and the difference between its wall clock and the time of its entries. */
 struct cmd_epoch {
     uint64_t term;
@@ -330,6 +345,7 @@ struct cmd {
         struct cmd_customers customers;
         struct cmd_stats stats;
         struct cmd_journal journal;
+        struct cmd_readers readers;
         struct cmd_dictionary dictionary; /* DICTIONARY, DICTIONARY_REAP */
     };
 };

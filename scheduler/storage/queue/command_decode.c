@@ -391,6 +391,17 @@ static int get_journal(struct pr_slice *in, struct pr_arena *arena, struct cmd_j
     return op < CMD_JOURNAL_OP_NR && (op != CMD_JOURNAL_FINISH || pr_mail_event_is_final((enum mail_event)c->event)) ? 0 : PR_EPARSE;
 }
 
+static int get_readers(struct pr_slice *in, struct cmd_readers *c)
+{
+    uint8_t op;
+    PR_TRY(pr_get_u8(in, &op));
+    PR_TRY(get_str(in, CMD_NAME_MAX, &c->key));
+    PR_TRY(pr_get_le64(in, &c->time_ms));
+    PR_TRY(pr_get_le64(in, &c->msg_id));
+    c->op = (enum cmd_readers_op)op;
+    return op < CMD_READERS_OP_NR ? 0 : PR_EPARSE;
+}
+
 static int get_payload(struct pr_slice *in, struct pr_arena *arena, struct cmd *c)
 {
     switch (c->type) {
@@ -443,6 +454,8 @@ static int get_payload(struct pr_slice *in, struct pr_arena *arena, struct cmd *
         return get_customers(in, &c->customers);
     case CMD_STATS:
         return get_stats(in, &c->stats);
+    case CMD_READERS:
+        return get_readers(in, &c->readers);
     case CMD_JOURNAL:
         return get_journal(in, arena, &c->journal);
     case CMD_NONE:

@@ -20,6 +20,7 @@
 #include "scheduler/storage/queue/apply/fsm_erase.h"
 #include "scheduler/storage/queue/apply/fsm_internal.h"
 #include "scheduler/storage/queue/apply/fsm_journal.h"
+#include "scheduler/storage/queue/apply/fsm_readers.h"
 #include "scheduler/storage/queue/apply/fsm_requests.h"
 #include "scheduler/storage/queue/apply/fsm_tenants.h"
 
@@ -296,6 +297,9 @@ static int apply_command(struct fsm *f, const struct cmd *c)
         return pr_fsm_apply_customers(f, &c->customers);
     case CMD_STATS:
         return pr_fsm_apply_stats(f, &c->stats);
+    case CMD_READERS:
+        pr_fsm_apply_readers(f, &c->readers);
+        return 0;
     case CMD_JOURNAL:
         PR_TRY(pr_fsm_apply_journal(f, &c->journal));
         return c->journal.op == CMD_JOURNAL_REPLAY ? replay_nested(f, c->journal.entry) : 0;
@@ -362,6 +366,7 @@ static int apply_entry(struct fsm *f, uint64_t index, struct pr_slice entry)
     f->now = reader.now;
     f->index = index;
     f->command = 0;
+    f->readers_error = 0;
     pr_buf_clear(&f->released);
     int err = begin_dedup(f);
     if (err != 0)
@@ -378,6 +383,7 @@ static int apply_entry(struct fsm *f, uint64_t index, struct pr_slice entry)
         if (err != 0)
             return err;
     }
+    PR_TRY(f->readers_error);
     PR_TRY(pr_fsm_campaigns_end(f->campaigns));
     end_dedup(f);
     pr_fsm_events_end(f);

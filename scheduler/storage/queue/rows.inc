@@ -93,6 +93,9 @@ ROW(GUARD,      GATE, "guard/*",               LE64(guard),     ZERO,  TIMED,   
 ROW(CAMPAIGNS_COUNTED, GATE, "campaigns-counted", LE64(number), ANY,   TIMELESS, NO,  NO,  NULL)
 ROW(SUBMITTED,  GATE, "campaign-submitted/*",  PROTO(mark),     ZERO,  TIMELESS, NO,  NO,  NULL)
 ROW(HOURS,      GATE, "campaign-hours/*",      PROTO(hours),    COPIED, TIMELESS, YES, NO, NULL) /* hours_book.h */
+/* these two: reader_rows.h */
+ROW(READERS_SINCE, GATE, "readers-since",      LE64(number),    ANY,   TIMELESS, NO,  NO,  NULL)
+ROW(READERS_LOST, GATE, "readers-lost",        LE64(number),    ANY,   TIMELESS, NO,  NO,  NULL)
 
 ROW(TENANT_MESSAGE,   DEDUP, "\377am*", BYTES, ANY,  TIMED, NO,  NO,  NULL) /* tenant_mail.h */
 ROW(TENANT_TOTALS,    DEDUP, "\377at*", PROTO(queued), ANY, TIMED, NO,  NO,  NULL)
@@ -105,6 +108,8 @@ ROW(REQUEST,          DEDUP, "\377k*",  BYTES, ANY,  TIMED, NO,  NO,  NULL) /* a
 ROW(IMPORT,           DEDUP, "\377m*",  BYTES, ANY,  TIMED, NO,  NO,  NULL)
 ROW(MAILING_KEY,      DEDUP, "\377ld*", BYTES, ANY,  TIMED, NO,  NO,  NULL)
 ROW(READER_KEY,       DEDUP, "\377lw*", BYTES, ANY,  TIMED, NO,  NO,  NULL)
+ROW(READERS,          DEDUP, "\377lc*", PROTO(campaign), ANY, TIMED, OWN, NO,  NULL) /* reader_rows.h */
+ROW(READER,           DEDUP, "\377lr*", BYTES, ANY,  TIMED, OWN, NO,  NULL)
 ROW(NOTE,             DEDUP, "\377n*",  BYTES, ANY,  TIMED, NO,  OWN, NULL) /* apply/fsm_notes.c */
 ROW(NOTE_END,         DEDUP, "\377u*",  BYTES, ANY,  TIMED, NO,  OWN, NULL) /* by until_ms and name */
 ROW(CUSTOMER,         DEDUP, "\377oo*", BYTES, ZERO, TIMED, OWN, NO,  NULL) /* customer_rows.h */

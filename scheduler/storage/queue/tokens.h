@@ -4,19 +4,19 @@
 #ifndef PR_QUEUE_TOKENS_H
 #define PR_QUEUE_TOKENS_H
 
+#include "scheduler/storage/queue/campaigns/reader_rows.h"
 #include "scheduler/storage/queue/fsm.h"
 
 struct fsm_token {
     struct cmd_token token;
     enum wire_key_life life;
-    uint64_t msg_id, request; /* of the message that was stored under it */
+    struct reader_search readers; /* for WIRE_KEY_READER */
+    uint64_t msg_id, request;     /* of the message that was stored under it */
 };
 
 /* now_ms: the queue's time, which in an idle shard is later than that of the last entry. PR_ENOTFOUND. */
 PR_MUST_USE int pr_fsm_find_token(struct fsm *f, struct fsm_token *t, uint64_t now_ms);
 /* True if a token of a mailing or of a reader may still count at that time. */
 bool pr_fsm_remembers_mailings(struct fsm *f, uint64_t now_ms);
-/* For a state that is being restored: the journal says that the reader with this row has had the message. */
-void pr_fsm_restore_reader(struct fsm *f, struct pr_slice key, uint64_t msg_id, uint64_t time_ms);
 
 #endif

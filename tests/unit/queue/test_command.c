@@ -108,6 +108,7 @@ static void all_types(struct cmd_batch *b)
         {.type = CMD_INDEX, .n_messages = 27},
         {.type = CMD_ERASE, .erase = PR_SLICE_LIT("edit")},
         {.type = CMD_JOURNAL, .journal = {CMD_JOURNAL_FINISH, 1, 2, 3, 4, 5, 6, .event = MAIL_EVENT_BOUNCED}},
+        {.type = CMD_READERS, .readers = {CMD_READERS_RESTORE, PR_SLICE_LIT("key"), 28, 29}},
     };
     assert_int_equal(PR_ARRAY_LEN(commands), count_types());
     for (size_t i = 0; i < PR_ARRAY_LEN(commands); i++) {
@@ -176,6 +177,10 @@ static void assert_command(const struct cmd *c)
     case CMD_JOURNAL:
         assert_true(c->journal.op == CMD_JOURNAL_FINISH && c->journal.from == 1 && c->journal.to == 2 && c->journal.bytes == 3 &&
                     c->journal.msg_id == 4 && c->journal.group == 5 && c->journal.index == 6 && c->journal.event == MAIL_EVENT_BOUNCED);
+        break;
+    case CMD_READERS:
+        assert_true(c->readers.op == CMD_READERS_RESTORE && pr_slice_eq_str(c->readers.key, "key") &&
+                    c->readers.time_ms == 28 && c->readers.msg_id == 29);
         break;
     case CMD_INDEX:
         assert_true(c->n_messages == 27);

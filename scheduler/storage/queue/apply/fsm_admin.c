@@ -1,7 +1,7 @@
 /* fsm_admin.c - commands of operators and of the scheduler itself: HOLD, UNHOLD, DELETE, RETRY, GATE_PUT and GATE_DEL, EPOCH. */
 #include "scheduler/storage/queue/apply/fsm_journal.h"
 #include "scheduler/storage/queue/apply/fsm_marks.h"
-#include "scheduler/storage/queue/apply/fsm_requests.h"
+#include "scheduler/storage/queue/apply/fsm_readers.h"
 
 static struct fsm_effect *answer(struct fsm *f, enum cmd_type type, uint64_t id, enum fsm_status status, uint32_t count)
 {

@@ -8,6 +8,7 @@
 #include "common/pack/pack.h"
 #include "scheduler/storage/queue/apply/fsm_campaigns.h"
 #include "scheduler/storage/queue/apply/fsm_dictionary.h"
+#include "scheduler/storage/queue/apply/fsm_readers.h"
 #include "scheduler/storage/queue/apply/fsm_requests.h"
 #include "scheduler/storage/queue/apply/fsm_tenants.h"
 
@@ -183,7 +184,9 @@ int pr_fsm_do_enqueue(struct fsm *f, const struct cmd_enqueue *e, bool nested, e
     bool token = !e->lasting && e->key_life != WIRE_KEY_READER && has_token(&e->token);
     const struct dedup_entry *first = token ? pr_dedup_find(&f->dedup, &e->token) : NULL;
     struct dedup_entry stored;
-    int err = first == NULL ? pr_fsm_request_find(f, e, &stored) : PR_ENOTFOUND;
+    int err = PR_ENOTFOUND;
+    if (first == NULL)
+        err = e->key_life == WIRE_KEY_READER ? pr_fsm_reader_find(f, e, &stored) : pr_fsm_request_find(f, e, &stored);
     if (err == 0)
         first = &stored;
     else if (err != PR_ENOTFOUND)
@@ -205,7 +208,7 @@ int pr_fsm_do_enqueue(struct fsm *f, const struct cmd_enqueue *e, bool nested, e
     f->counters.last_id = e->msg_id;
     struct fsm_msg m = new_message(e, &upload);
     if (e->key_life == WIRE_KEY_READER)
-        m.rec.reader_key = pr_arena_dup(&f->arena, pr_fsm_request_store(f, e));
+        m.rec.reader_key = pr_fsm_reader_store(f, e);
     pr_fsm_add_groups(f, e, &m, 0);
     store_message(f, e, &m);
     pr_fsm_tenant_add(f, &m);

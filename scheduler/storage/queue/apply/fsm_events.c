@@ -1,6 +1,7 @@
 /* fsm_events.c - writes the event log (event_rows.h) and the balances of tenants, in the entry that causes the events; EVENTS and HEARD. */
 #include "common/base/endian.h"
 #include "scheduler/storage/queue/apply/fsm_campaigns.h"
+#include "scheduler/storage/queue/apply/fsm_readers.h"
 #include "scheduler/storage/queue/apply/fsm_journal.h"
 #include "scheduler/storage/queue/balance_pages.h"
 #include "scheduler/storage/queue/event_rows.h"
@@ -328,6 +329,7 @@ int pr_fsm_hear(struct fsm *f, struct pr_slice items)
         if (h.quiet && h.kind == MAIL_EVENT_TENANT_DELETED) {
             move_to_deleted(f, h.tenant);
             pr_fsm_campaigns_forget_tenant(f->campaigns, h.tenant);
+            pr_fsm_readers_forget_tenant(f, h.tenant);
         }
         if (!h.quiet && f->log.head.on && !f->replaying)
             log_heard(f, &h);

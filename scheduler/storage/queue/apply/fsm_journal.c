@@ -2,7 +2,7 @@
 
 #include "common/mail/suppression.h"
 #include "scheduler/storage/queue/apply/fsm_marks.h"
-#include "scheduler/storage/queue/apply/fsm_requests.h"
+#include "scheduler/storage/queue/apply/fsm_readers.h"
 #include "scheduler/storage/queue/erasure_rows.h"
 
 enum { ROW_BYTES = 64 * 1024 /* a row takes no further record */ };

@@ -1,6 +1,6 @@
 #include "scheduler/storage/queue/apply/fsm_marks.h"
 
-#include "scheduler/storage/queue/apply/fsm_requests.h"
+#include "scheduler/storage/queue/apply/fsm_readers.h"
 
 struct tally {
     uint32_t pending, held, resting;

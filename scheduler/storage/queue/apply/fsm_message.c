@@ -10,6 +10,7 @@
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "scheduler/storage/queue/apply/fsm_campaigns.h"
+#include "scheduler/storage/queue/apply/fsm_readers.h"
 #include "scheduler/storage/queue/apply/fsm_dictionary.h"
 #include "scheduler/storage/queue/erasure_rows.h"
 #include "scheduler/storage/queue/apply/fsm_tenants.h"
@@ -205,6 +206,7 @@ void pr_fsm_end_msg(struct fsm *f, const struct fsm_msg *m)
 {
     pr_fsm_tenant_remove(f, m);
     pr_fsm_campaigns_gone(f->campaigns, m);
+    pr_fsm_readers_gone(f, m);
     if (m->rec.packed_with.len > 0) {
         pr_fsm_dictionaries_release(f, m->rec.packed_with);
         f->counters.shown.packing.real_bytes -= m->rec.size_bytes;

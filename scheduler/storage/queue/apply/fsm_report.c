@@ -3,7 +3,7 @@
  * Two passes over the items, so that the command is done completely or not at all: 1. every item must be in the state
  * that its kind requires; 2. the DSN is queued, then the items are marked. Items of one group must be adjacent. */
 #include "scheduler/storage/queue/apply/fsm_marks.h"
-#include "scheduler/storage/queue/apply/fsm_requests.h"
+#include "scheduler/storage/queue/apply/fsm_readers.h"
 
 struct span {
     const struct cmd_report_item *items;

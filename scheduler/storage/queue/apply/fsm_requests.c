@@ -42,16 +42,9 @@ struct pr_slice pr_fsm_request_store(struct fsm *f, const struct cmd_enqueue *e)
     return key;
 }
 
-void pr_fsm_restore_reader(struct fsm *f, struct pr_slice key, uint64_t msg_id, uint64_t time_ms)
+void pr_fsm_request_restore(struct fsm *f, struct pr_slice key, uint64_t msg_id, uint64_t time_ms)
 {
-    if (pr_slice_starts(key, pr_row_prefix(ROW_READER_KEY)))
-        put(f, &keyed[WIRE_KEY_READER], key, (struct dedup_entry){.ms = time_ms, .msg_id = msg_id});
-}
-
-void pr_fsm_withdrawn(struct fsm *f, const struct fsm_msg *m, uint16_t group, uint32_t index)
-{
-    if (m->rec.reader_key.len > 0 && group == m->rec.reader_group && index == 0)
-        pr_stage_put(f->stage, pr_row_family(ROW_READER_KEY), m->rec.reader_key, PR_SLICE_LIT(""));
+    put(f, &keyed[WIRE_KEY_READER], key, (struct dedup_entry){.ms = time_ms, .msg_id = msg_id});
 }
 
 static int find(struct fsm *f, const struct rows *r, const struct cmd_token *token, struct dedup_entry *ret)
@@ -83,6 +76,8 @@ int pr_fsm_request_find(struct fsm *f, const struct cmd_enqueue *e, struct dedup
 
 int pr_fsm_find_token(struct fsm *f, struct fsm_token *t, uint64_t now_ms)
 {
+    if (t->life == WIRE_KEY_READER && pr_readers_since_ms(f->stage) != 0)
+        return pr_reader_find(f->stage, &t->readers, &t->token, &t->msg_id);
     const struct cmd_enqueue like = {.token = t->token, .request_row = true, .key_life = t->life};
     struct dedup_entry stored;
     const struct dedup_entry *first = pr_dedup_find(&f->dedup, &t->token);
@@ -97,22 +92,27 @@ int pr_fsm_find_token(struct fsm *f, struct fsm_token *t, uint64_t now_ms)
     return 0;
 }
 
+/* Also true after an error. */
+static bool has_rows(struct fsm *f, enum pr_row_kind kind, struct pr_slice from)
+{
+    struct stage_iter *it = pr_stage_iter_new(f->stage, pr_row_family(kind), from, pr_row_keys_end(kind, &f->record));
+    bool any = pr_stage_iter_valid(it) || pr_stage_iter_error(it) != 0;
+    pr_stage_iter_free(it);
+    return any;
+}
+
 bool pr_fsm_remembers_mailings(struct fsm *f, uint64_t now_ms)
 {
-    bool any = false;
-    for (const struct rows *r = &keyed[WIRE_KEY_MAILING]; r < keyed + WIRE_KEY_LIFE_NR && !any; r++) {
-        struct pr_slice end = pr_row_key(r->kind, PR_SLICE_LIT("\xff"), &f->record);
-        struct stage_iter *it =
-            pr_stage_iter_new(f->stage, pr_row_family(r->kind), key_of(f, r, now_ms / r->period_ms - 1, NULL), end);
-        any = pr_stage_iter_valid(it) || pr_stage_iter_error(it) != 0;
-        pr_stage_iter_free(it);
-    }
+    bool any = has_rows(f, ROW_READERS, pr_row_prefix(ROW_READERS));
+    for (const struct rows *r = &keyed[WIRE_KEY_MAILING]; r < keyed + WIRE_KEY_LIFE_NR && !any; r++)
+        any = has_rows(f, r->kind, key_of(f, r, now_ms / r->period_ms - 1, NULL));
     return any;
 }
 
 static int expire(struct fsm *f, const struct rows *r, uint64_t before_ms)
 {
-    if (period_now(f, r) == before_ms / r->period_ms)
+    if (period_now(f, r) == before_ms / r->period_ms ||
+        (r->kind == ROW_READER_KEY && pr_readers_since_ms(f->stage) != 0))
         return 0;
     struct pr_slice end = key_of(f, r, period_now(f, r) - 1, NULL);
     struct stage_iter *it = pr_stage_iter_new(f->stage, pr_row_family(r->kind), pr_row_prefix(r->kind), end);

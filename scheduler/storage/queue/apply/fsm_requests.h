@@ -7,7 +7,8 @@
  *
  * The keys of imported mail have only such a row, under 0xff 'm', with a period of 90 days. The tokens of mailings
  * and of readers (common/wire/key_life.h) have rows with periods of their own. A reader's token stays out of the
- * window, because it can be freed: its row is then empty. */
+ * window, because it can be freed: its row is then empty. Readers get such rows only until the whole cluster can store
+ * them by campaign (campaigns/reader_rows.h). */
 #ifndef PR_QUEUE_FSM_REQUESTS_H
 #define PR_QUEUE_FSM_REQUESTS_H
 
@@ -17,8 +18,8 @@
 struct pr_slice pr_fsm_request_store(struct fsm *f, const struct cmd_enqueue *e);
 /* For a token that the window does not have. PR_ENOTFOUND. */
 PR_MUST_USE int pr_fsm_request_find(struct fsm *f, const struct cmd_enqueue *e, struct dedup_entry *ret);
-/* Call this when a pending recipient is deleted, returned or expires. If it is the reader, the token is freed. */
-void pr_fsm_withdrawn(struct fsm *f, const struct fsm_msg *m, uint16_t group, uint32_t index);
+/* Writes a reader's row again. */
+void pr_fsm_request_restore(struct fsm *f, struct pr_slice key, uint64_t msg_id, uint64_t time_ms);
 /* Call this when the time of the window has advanced from before_ms. */
 PR_MUST_USE int pr_fsm_requests_expire(struct fsm *f, uint64_t before_ms);
 

@@ -4,7 +4,7 @@
  * only from the attempt that holds the lease: a newer attempt makes older outcomes obsolete. A recipient that failed
  * but was not reported yet can still become delivered; a reported one stays failed. Its final event has been written then, and stays the only one. */
 #include "scheduler/storage/queue/apply/fsm_marks.h"
-#include "scheduler/storage/queue/apply/fsm_requests.h"
+#include "scheduler/storage/queue/apply/fsm_readers.h"
 
 struct outcome {
     struct fsm_msg m;
