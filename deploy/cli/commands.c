@@ -230,13 +230,13 @@ const struct cli_command cli_commands[] = {
      "Without --origin it ends the operator's suspension or, if there is none, the reputation guard's.\n"},
     {"campaign", "send", "CAMPAIGN READERS LETTER", 3, 3,
      TAKES(CLI_FROM, CLI_SUBJECT, CLI_REPLY_TO, CLI_TEXT_FILE, CLI_TEST, CLI_SEND_AT, CLI_DRY_RUN, CLI_YES, CLI_LIMIT,
-           CLI_TENANT, CLI_NEW_NAME, CLI_LIST, CLI_CLASS, CLI_INJECT_URL),
+           CLI_TENANT, CLI_NEW_NAME, CLI_LIST, CLI_CLASS, CLI_ALLOW_DUPLICATES, CLI_INJECT_URL),
      CLI_SHAPING, cli_cmd_campaign_send, "send a letter to each reader in a list, once",
      "  postrider campaign send spring readers.csv letter.html --from news@example.com --subject 'Our sale'\n\n"
      "READERS is a CSV file, a list of addresses or JSON. LETTER is an HTML or text file, or template:LABEL for a stored\n"
      "template. Letter and subject are Handlebars templates: the column \"First Name\" is {{first_name}}.\n"
      "The command first counts the good, repeated, invalid and suppressed rows, and says when the mailing will be done.\n"
-     "Run again within a week, with any list or letter, it skips those whose copy of CAMPAIGN is sent or queued.\n"
+     "Run again within 90 days, with any list or letter, it skips those whose copy of CAMPAIGN is sent or queued.\n"
      "Exit code 7: some rows are invalid. 5: it was interrupted; run it again. 4: mail would expire, or the\n"
      "campaign is cancelled.\n"},
     {"campaign", "list", "[CAMPAIGN]", 0, 1, TAKES(LISTING, CLI_SORT_BY, CLI_TENANT, CLI_STATE), CLI_SHAPING, cli_cmd_campaign_list,

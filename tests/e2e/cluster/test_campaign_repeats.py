@@ -11,12 +11,14 @@ from collections import Counter
 
 import pytest
 
-from harness import clock
+from harness import clock, idle
 from harness.box import SEED, Box
 from harness.campaigns import Campaign
 from harness.cluster import Cluster
+from harness.earlier_release import earlier_release
 from harness.inject import Api, new_token
 from harness.ports import free_port
+from harness.previous import OLD
 from harness.queue_ids import shard_of
 from harness.wait import wait_until
 
@@ -87,7 +89,7 @@ def test_each_reader_is_queued_once_whatever_is_killed(kind):
         assert Counter(to["address"] for m in queued for to in m["recipients"]) == Counter(people)
 
 
-def test_a_key_lasts_a_day_and_a_campaign_a_week(box):
+def test_a_key_lasts_a_day_and_a_campaign_longer(box):
     api, campaign = with_api(box), Campaign(box, "weekly")
     people = campaign.people(4)
     campaign.save(people)
@@ -99,8 +101,65 @@ def test_a_key_lasts_a_day_and_a_campaign_a_week(box):
     pass_hours(box, 6 * 24)
     assert not set(ids_of(api, people, "k")) & set(first)
     assert campaign.send() == {"already": 4}
-    pass_hours(box, 24)
-    assert campaign.send() == {"good": 4, "queued": 4}
+
+
+def test_a_run_that_finds_everybody_served_says_when(box):
+    campaign = Campaign(box.start(), "served")
+    campaign.save(campaign.people(3))
+    day = str(clock.today())
+    assert "new name" not in campaign.run().stderr
+    pass_hours(box, 20 * 24)
+    again = campaign.run()
+    assert again.returncode == 0 and f"at {day} " in again.stderr and "needs a new name" in again.stderr
+
+
+def pass_days(box, days):
+    """While the daemons run, because an outage does not count."""
+    with contextlib.closing(idle.Threads()) as threads:
+        for seconds in [86400 - 240, 1, 1, 60, 58, 60, 60] * days:
+            threads.follow(idle.programs())
+            threads.settle()
+            clock.skip(seconds, threads)
+    clock.advance(5)
+    box.wait_ready(["ingress"])
+
+
+def test_all_shards_remember_for_90_days_after_the_last_run_or_mail(box):
+    box.start(config={"queue": {"shards": 3}})
+    over, repeated, held = campaigns = [Campaign(box, name) for name in ("over", "repeated", "held")]
+    for campaign in campaigns:
+        campaign.save(campaign.people(20))
+        campaign.send()
+    box.queue_empty()
+    held.save(held.people(21))
+    held.send("--at", "1d")
+    held.cli.ok("msg", "hold", box.messages()[0]["id"])
+    pass_days(box, 89)
+    repeated.save(repeated.people(1))  # only one shard hears of this run
+    assert repeated.send() == {"already": 1}
+    pass_days(box, 3)
+    repeated.save(repeated.people(20))
+    assert [campaign.send() for campaign in campaigns] == [{"good": 20, "queued": 20}, {"already": 20}, {"already": 21}]
+
+
+@pytest.mark.skipif(not OLD, reason="POSTRIDER_OLD_BIN names no earlier version")
+def test_readers_of_the_previous_release_stay_remembered(box):
+    campaign, forgotten = Campaign(box, "upgraded"), Campaign(box, "forgotten")
+    people = campaign.people(12)
+    with earlier_release(box, {}):
+        box.start()
+        forgotten.save(forgotten.people(3))
+        forgotten.send("--at", "29d")
+        box.stop()
+        clock.set(time.time() + 17 * 86400)
+        box.start()
+        campaign.save(people[:10])
+        campaign.send()
+        wait_until(lambda: len(box.sink.all()) == 10)
+    assert forgotten.send(code=4) == {"good": 3}
+    pass_days(box, 20)
+    campaign.save(people)
+    assert campaign.send() == {"already": 10, "good": 2, "queued": 2}
 
 
 @pytest.mark.advances_clock

@@ -6,6 +6,7 @@ import os
 import re
 import shutil
 import socket
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -58,10 +59,7 @@ def wait_queue(c, *mail):
 
 
 def test_after_a_restore_a_campaign_goes_to_those_who_have_no_copy(box):
-    to = f"{box.dir}/storage"
-    os.mkdir(to)
-    box.start(config={**CONFIG, "backup": {"to": to, "key_file": secret(box, "key", KEY)}})
-    campaign = Campaign(box, "spring")
+    to, campaign = start_with_backups(box), Campaign(box, "spring")
     deleted, delivered, lost = people = campaign.people(3)
     campaign.save([deleted])
     campaign.send("--at", "1d")
@@ -80,6 +78,63 @@ def test_after_a_restore_a_campaign_goes_to_those_who_have_no_copy(box):
     campaign.save(people)
     assert campaign.send("--at", "1d") == {"good": 2, "already": 1, "queued": 2}
     assert {m["recipients"][0]["address"] for m in box.messages()} == {deleted, lost}
+
+
+def start_with_backups(box):
+    to = f"{box.dir}/storage"
+    os.mkdir(to)
+    box.start(config={**CONFIG, "backup": {"to": to, "key_file": secret(box, "key", KEY)}})
+    return to
+
+
+@pytest.mark.advances_clock
+@pytest.mark.parametrize("how", ["repair", "claim"])
+def test_a_reverted_machine_knows_the_readers_of_a_campaign_or_refuses(box, how):
+    to, campaign, data = start_with_backups(box), Campaign(box, "spring"), box.config["data_dir"]
+    people = campaign.people(30)
+    campaign.save(people[:10])
+    campaign.send()
+    box.queue_empty()
+    campaign.cli.ok("backup", "now")
+    box.stop()
+    subprocess.run(["cp", "-a", data, f"{data}.snapshot"], check=True)
+    box.start()
+    campaign.save(people[:20])
+    campaign.send()
+    box.queue_empty()
+    wait_stored(to)
+    box.stop()
+    shutil.rmtree(data)
+    os.rename(f"{data}.snapshot", data)
+    box.start()
+    wait_until(lambda: "node_fenced" in str(box.api.get("/api/v1/status")["problems"]), 60, "the fence")
+    campaign.cli.ok("backup", *{"repair": ["repair"], "claim": ["now", "--claim"]}[how])
+    campaign.save(people)
+    if how == "repair":
+        assert campaign.send() == {"already": 20, "good": 10, "queued": 10}
+        return
+    wait_until(lambda: campaign.run("--dry-run").returncode == 4, 60, "the refusal")
+    assert "--allow-duplicates" in campaign.run().stderr and not box.messages()
+    assert campaign.send("--allow-duplicates") == {"already": 10, "good": 20, "queued": 20}
+    campaign.name = "summer"
+    assert campaign.send() == {"good": 30, "queued": 30}
+
+
+@pytest.mark.advances_clock
+def test_readers_go_with_their_tenant_and_come_back_with_it(box):
+    to, campaign, customers = start_with_backups(box), Campaign(box, "spring"), Customers(box.api)
+    customers.add_tenant("shop")
+    people = campaign.people(12)
+    campaign.cli.ok("backup", "now")
+    campaign.save(people)
+    campaign.send("--tenant", "shop")
+    box.queue_empty()
+    campaign.cli.ok("tenant", "delete", "shop", "--cascade", "--yes")
+    wait_until(lambda: not customers.list("tenants", state="deleted"), 120, "the removal")
+    assert campaign.send("--tenant", "shop", "--new-name", "--dry-run") == {"good": 12}
+    wait_stored(to)
+    campaign.cli.ok("backup", "undo", "--since", "1h")
+    assert campaign.send("--tenant", "shop") == {"already": 12}
 
 
 @pytest.fixture

@@ -4,6 +4,7 @@ import gzip
 import json
 import os
 import pty
+import select
 import time
 from collections import Counter
 from email.header import Header
@@ -174,6 +175,68 @@ def test_a_customer_runs_into_its_plan_and_goes_on_with_another_credential(site,
     assert campaign.send(*url, "--dry-run", env={"POSTRIDER_SEND_TOKEN": second})["already"] == queued <= 10
     wait_until(lambda: campaign.run(*url, env={"POSTRIDER_SEND_TOKEN": second}).returncode == 0, 30, poll=1)
     assert campaign.copies() == Counter(people * 2)
+
+
+def test_the_operator_and_the_customer_share_the_readers_under_a_reused_name(site, campaign):
+    people, url = campaign.people(6), ("--url", f"http://127.0.0.1:{site.port}/")
+    campaign.sender = "news@reused.example"
+    campaign.save(people)
+    for _ in range(2):
+        wait_until(lambda: not site.api.list("tenants", state="deleted"), 120, "the removal", advance=True)
+        secret = site.api.add_tenant("reused", [{"name": "reused.example"}])["credentials"][0]["secret"]
+        site.api.verified_domain("reused", "reused.example")
+        assert campaign.send("--tenant", "reused") == {"good": 6, "queued": 6}
+        assert campaign.send(*url, env={"POSTRIDER_SEND_TOKEN": secret}) == {"already": 6}
+        site.box.queue_empty()
+        site.api.delete("tenants", "reused", cascade="true")
+
+
+def test_a_low_intake_rate_is_used_without_long_pauses(site, campaign):
+    secret = site.api.add_tenant("slow", [{"name": "slow.example"}], intake_rate="20/s")["credentials"][0]["secret"]
+    site.api.verified_domain("slow", "slow.example")
+    campaign.sender = "news@slow.example"
+    campaign.save(campaign.people(70))
+    url = f"http://127.0.0.1:{site.port}/"
+    r = campaign.run("--url", url, "--timeout", "20s", env={"POSTRIDER_SEND_TOKEN": secret})
+    assert r.returncode == 0 and "70 of 70" in r.stderr and r.stderr.count("trying again") <= 1, r.stderr
+
+
+def test_dead_readers_are_suppressed_without_a_bounce(site, campaign):
+    dead, alive = campaign.people(2)
+    site.box.sink.rules["rcpt"] = lambda _, to: "550 5.1.1 No such user" if to == dead else None
+    campaign.sender = f"{campaign.name}.sender@src.example"
+    campaign.save([dead, alive])
+    campaign.send()
+    assert campaign.copies() == {alive: 1}
+    wait_until(lambda: site.api.list("suppressions", address=dead), 30, "the suppression")
+    del site.box.sink.rules["rcpt"]
+
+
+@pytest.mark.parametrize("when", ["before the check", "at the question"])
+def test_the_command_waits_for_an_ingress_that_restarts(box, when):
+    campaign, ingress = Campaign(box.start(), "restart"), box.processes["ingress"]
+    campaign.save(campaign.people(5))
+    ours, theirs = pty.openpty()
+
+    def read_until(text):
+        said = b""
+        while text not in said:
+            assert select.select([ours], [], [], 60)[0], said
+            said += os.read(ours, 4096)
+
+    if when == "before the check":
+        ingress.kill()
+    run = campaign.start(stdin=theirs, stderr=theirs)
+    if when == "at the question":
+        read_until(b"Send it?")
+        ingress.kill()
+    os.write(ours, b"y\n")
+    read_until(b"trying again")
+    ingress.start()
+    read_until(b"5 of 5 messages queued")
+    assert run.wait(60) == 0 and len(campaign.copies()) == 5
+    os.close(ours)
+    os.close(theirs)
 
 
 @pytest.mark.parametrize("way", ["single", "batch", "stream", "mailgun"])

@@ -52,6 +52,7 @@ static int on_checked(void *data, size_t number, struct pr_slice line, const jso
     const char *error = pr_tree_text(result, "error");
     bool suppressed = strcmp(error, "suppressed") == 0;
     m->rows[CLI_READER_GOOD]--;
+    cli_mailing_note_earlier(m, result);
     if (pr_tree_flag(result, "repeated")) {
         m->rows[CLI_READER_KNOWN]++;
     } else if (error[0] != '\0' && !suppressed) {

@@ -9,16 +9,16 @@ static int send_campaign(struct cli_mailing *m)
 {
     json_t *summary = json_object();
     int code = m->posting.url == NULL ? cli_mailing_check_state(m, summary) : CLI_OK;
-    if (code == CLI_OK && m->posting.url == NULL)
-        code = cli_mailing_refuse_forgotten(m);
     if (code == CLI_OK)
         code = cli_mailing_check(m, summary);
     bool checked = code == CLI_OK;
-    if (checked && pr_tree_flag(json_object_get(summary, "forecast"), "too_large"))
+    if (checked)
+        code = cli_mailing_judge_earlier(m);
+    if (code == CLI_OK && pr_tree_flag(json_object_get(summary, "forecast"), "too_large"))
         code =
             cli_fail(CLI_REFUSED, "nothing was sent, because mail would expire before this list has left. Send it in "
                                   "parts, add a source or relay, or raise the limit that it would wait for");
-    else if (checked && m->rows[CLI_READER_GOOD] > 0 && !cli_has(m->c, CLI_DRY_RUN))
+    else if (code == CLI_OK && m->rows[CLI_READER_GOOD] > 0 && !cli_has(m->c, CLI_DRY_RUN))
         code = cli_mailing_send(m);
     pr_tree_put(summary, "queued", json_integer((json_int_t)m->queued));
     if (checked && m->c->output != CLI_TABLE)

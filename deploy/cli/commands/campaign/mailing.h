@@ -26,8 +26,10 @@ struct cli_mailing {
     FILE *checked; /* a struct cli_checked_line before each line */
     json_t *domains;
     size_t rows[CLI_READER_NR], queued;
-    bool cancelled; /* while it was being sent */
-    size_t percent; /* that the progress bar shows */
+    size_t uncertain;                /* good readers of whom the queue may have lost the record */
+    uint64_t earliest_ms, latest_ms; /* when earlier runs queued the copies that it knows */
+    bool cancelled;                  /* while it was being sent */
+    size_t percent;                  /* that the progress bar shows */
 };
 
 struct cli_checked_line {
@@ -51,7 +53,8 @@ json_t *cli_mailing_forecast(const struct cli_mailing *m);
 
 /* results.c */
 int cli_mailing_on_sent(void *data, size_t number, struct pr_slice line, const json_t *result);
-int cli_mailing_refuse_forgotten(struct cli_mailing *m);
+void cli_mailing_note_earlier(struct cli_mailing *m, const json_t *result);
+int cli_mailing_judge_earlier(const struct cli_mailing *m);
 int cli_mailing_check_state(const struct cli_mailing *m, json_t *summary);
 int cli_mailing_send(struct cli_mailing *m);
 

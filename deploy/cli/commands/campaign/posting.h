@@ -19,8 +19,11 @@ struct cli_posting {
     /* Returns CLI_OK to go on. */
     int (*settled)(void *data, size_t number, struct pr_slice line, const json_t *result);
     void *data;
+    /* Set by cli_post_lines. */
+    bool reached;    /* the server has answered, in this call or an earlier one */
+    bool unanswered; /* it may have taken lines that were not settled */
 };
 
-int cli_post_lines(const struct cli_posting *p);
+int cli_post_lines(struct cli_posting *p);
 
 #endif

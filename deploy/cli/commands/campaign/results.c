@@ -1,5 +1,7 @@
 /* Sends the checked lines and reports the results. Knows what earlier runs of the campaign have left. */
-#include "common/wire/key_life.h"
+#include "common/base/alloc.h"
+#include "common/wire/messages.h"
+#include "deploy/cli/base/duration.h"
 #include "deploy/cli/client/request.h"
 #include "deploy/cli/commands/campaign/mailing.h"
 #include "deploy/cli/commands/campaign/states.h"
@@ -36,32 +38,37 @@ int cli_mailing_on_sent(void *data, size_t number, struct pr_slice line, const j
     return CLI_OK;
 }
 
-/* Copies can wait for longer than the queue remembers their readers. */
-int cli_mailing_refuse_forgotten(struct cli_mailing *m)
+void cli_mailing_note_earlier(struct cli_mailing *m, const json_t *result)
 {
-    json_t *page = NULL;
-    bool found;
-    do {
-        struct pr_buf path = {0};
-        pr_buf_printf(&path, "/api/v2/messages?limit=1&older_than_s=%d", WIRE_KEY_READER_MS / 1000);
-        cli_http_parameter("campaign", m->c->args[0], &path);
-        cli_http_parameter("tenant", m->c->values[CLI_TENANT], &path);
-        cli_http_parameter("cursor", json_string_value(json_object_get(page, "next")), &path);
-        json_decref(page);
-        page = NULL;
-        struct api quiet = m->api;
-        quiet.quiet = true;
-        (void)cli_api_one(&quiet, "GET", pr_buf_cstr(&path), NULL, &page);
-        pr_buf_fini(&path);
-        found = json_array_size(json_object_get(page, "messages")) > 0;
-    } while (!found && json_is_string(json_object_get(page, "next")));
-    json_decref(page);
-    if (!found)
+    uint32_t shard;
+    uint64_t id;
+    m->uncertain += pr_tree_flag(result, "uncertain");
+    if (!pr_tree_flag(result, "repeated") ||
+        pr_wire_queue_id_parse(pr_slice_str(pr_tree_text(result, "id")), &shard, &id) != 0)
+        return;
+    uint64_t queued_ms = id >> WIRE_ID_TIME_SHIFT;
+    m->earliest_ms = m->earliest_ms == 0 ? queued_ms : PR_MIN(m->earliest_ms, queued_ms);
+    m->latest_ms = PR_MAX(m->latest_ms, queued_ms);
+}
+
+int cli_mailing_judge_earlier(const struct cli_mailing *m)
+{
+    enum { ONE_RUN_MS = 3600 * 1000 };
+    const char *name = m->c->args[0];
+    if (m->uncertain > 0 && !cli_has(m->c, CLI_ALLOW_DUPLICATES))
+        return cli_fail(CLI_REFUSED,
+                        "nothing was sent, because the queue cannot tell whether %zu of these readers already have the "
+                        "campaign %s: it lost records in a restore or recovery, or before an upgrade. Send to new "
+                        "readers under a new name, or add --allow-duplicates",
+                        m->uncertain, name);
+    if (m->rows[CLI_READER_GOOD] > 0 || m->latest_ms == 0)
         return CLI_OK;
-    return cli_fail(
-        CLI_REFUSED,
-        "nothing was sent: this campaign still has mail from over eight days ago in the queue, and its readers "
-        "would get a second copy. Send to new readers under a new name");
+    bool one_run = m->latest_ms - m->earliest_ms < ONE_RUN_MS;
+    cli_note("there is nobody to send to: the campaign %s was queued for these readers %s %s%s%s UTC. A new mailing "
+             "needs a new name",
+             name, one_run ? "at" : "between", cli_time(m->earliest_ms).text, one_run ? "" : " and ",
+             one_run ? "" : cli_time(m->latest_ms).text);
+    return CLI_OK;
 }
 
 static const char *tenant_of(const struct cli *c) { return cli_has(c, CLI_TENANT) ? c->values[CLI_TENANT] : "default"; }
@@ -115,6 +122,6 @@ int cli_mailing_send(struct cli_mailing *m)
         say_complete(m);
     const char *rest = m->cancelled ? " before the cancellation, which deletes those that have not left"
                                     : ". Run the command again to send the rest: nobody gets a second copy";
-    return cli_fail(code, "%zu of %zu messages queued%s", m->queued, m->rows[CLI_READER_GOOD],
-                    code == CLI_OK ? "" : rest);
+    return cli_fail(code, "%s%zu of %zu messages queued%s", m->posting.unanswered ? "at least " : "", m->queued,
+                    m->rows[CLI_READER_GOOD], code == CLI_OK ? "" : rest);
 }
