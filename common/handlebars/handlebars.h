@@ -54,9 +54,10 @@ void pr_handlebars_names(const struct hb_template *t, void (*on_name)(void *data
                          void *data);
 
 /* The value {"@text": "12,500", "@value": 12500} is written and compared as its text. Conditions, comparisons of
- * numbers and formatDate read its value. */
+ * numbers and formatDate read its value. It also equals the text "@compared", if it has one. */
 #define HB_CELL_TEXT "@text"
 #define HB_CELL_VALUE "@value"
+#define HB_CELL_COMPARED "@compared"
 
 enum { HB_LAYERS = 2 };
 struct hb_input {

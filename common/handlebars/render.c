@@ -61,7 +61,7 @@ static struct hb_value value_of(json_t *j)
     json_t *meaning = json_object_get(j, HB_CELL_VALUE), *text = meaning != NULL ? json_object_get(j, HB_CELL_TEXT) : j;
     if (json_is_string(text))
         return (struct hb_value){HB_STRING, .text = {json_string_value(text), json_string_length(text)},
-                                 .meaning = meaning};
+                                 .cell = meaning != NULL ? j : NULL};
     if (json_is_boolean(j))
         return boolean(json_is_true(j));
     if (json_is_number(j))
@@ -69,7 +69,13 @@ static struct hb_value value_of(json_t *j)
     return (struct hb_value){json_is_array(j) ? HB_LIST : json_is_object(j) ? HB_OBJECT : HB_MISSING, .json = j};
 }
 
-static struct hb_value meaning_of(struct hb_value v) { return v.meaning != NULL ? value_of(v.meaning) : v; }
+static struct hb_value part_of(struct hb_value v, const char *part)
+{
+    json_t *j = v.cell != NULL ? json_object_get(v.cell, part) : NULL;
+    return j != NULL ? value_of(j) : v;
+}
+
+static struct hb_value meaning_of(struct hb_value v) { return part_of(v, HB_CELL_VALUE); }
 static bool is_empty(struct hb_value v) { return v.type == HB_MISSING || (v.type == HB_STRING && v.text.len == 0); }
 
 /* JavaScript counts a string in units of UTF-16. */
@@ -217,6 +223,9 @@ static bool are_equal(struct rendering *r, struct hb_value a, struct hb_value b)
         return pr_slice_eq(text_of(r, a), text_of(r, b));
     if (a.type == HB_BOOLEAN || b.type == HB_BOOLEAN)
         return pr_slice_ieq(text_of(r, meaning_of(a)), text_of(r, meaning_of(b)));
+    if ((a.cell == NULL) != (b.cell == NULL) &&
+        pr_slice_eq(text_of(r, part_of(a, HB_CELL_COMPARED)), text_of(r, part_of(b, HB_CELL_COMPARED))))
+        return true;
     if (a.type == HB_NUMBER || b.type == HB_NUMBER)
         return order_of(r, a, b) == 0 || pr_slice_eq(text_of(r, a), text_of(r, b));
     return pr_slice_eq(a.text, b.text);

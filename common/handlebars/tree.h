@@ -30,7 +30,7 @@ struct hb_value {
     double number;        /* also of a boolean */
     struct pr_slice text; /* likewise */
     json_t *json;         /* NULL in the root, which has layers */
-    json_t *meaning;      /* of a string: its HB_CELL_VALUE, or NULL */
+    json_t *cell;         /* of a string: the object with its HB_CELL_VALUE, or NULL */
 };
 
 struct hb_node {

@@ -16,6 +16,7 @@
 #define SET_LIMITS SUSPEND, CLI_CONNECTIONS, CLI_RATE
 #define MEMBERS WISHES, CLI_NO_WAIT
 #define OF_ENTRY CLI_TENANT, CLI_LIST
+#define READS_LIST CLI_ENCODING, CLI_ADDRESS_COLUMN, CLI_IGNORE_COLUMN, CLI_MULTILINE
 #define NEW_ENTRY SUSPEND, OF_ENTRY, CLI_CAUSE, CLI_NEW_NAME
 #define OF_STATS LISTING, CLI_TENANT, CLI_PROVIDER, CLI_CAMPAIGN, CLI_SOURCE, CLI_SINCE, CLI_UNTIL
 #define ANY_ARGS 100000
@@ -230,12 +231,14 @@ const struct cli_command cli_commands[] = {
      "Without --origin it ends the operator's suspension or, if there is none, the reputation guard's.\n"},
     {"campaign", "send", "CAMPAIGN READERS LETTER", 3, 3,
      TAKES(CLI_FROM, CLI_SUBJECT, CLI_REPLY_TO, CLI_TEXT_FILE, CLI_TEST, CLI_SEND_AT, CLI_DRY_RUN, CLI_YES, CLI_LIMIT,
+           READS_LIST, CLI_SEND_IF, CLI_READ_AS,
            CLI_TENANT, CLI_NEW_NAME, CLI_LIST, CLI_CLASS, CLI_ALLOW_DUPLICATES, CLI_INJECT_URL),
      CLI_SHAPING, cli_cmd_campaign_send, "send a letter to each reader in a list, once",
      "  postrider campaign send spring readers.csv letter.html --from news@example.com --subject 'Our sale'\n\n"
      "READERS is a CSV file, a list of addresses or JSON. LETTER is an HTML or text file, or template:LABEL for a stored\n"
      "template. Letter and subject are Handlebars templates: the column \"First Name\" is {{first_name}}.\n"
      "The command first counts the good, repeated, invalid and suppressed rows, and says when the mailing will be done.\n"
+     "It shows which columns give the address and the consent. If the list is ambiguous, it stops with exit code 2.\n"
      "Run again within 90 days, with any list or letter, it skips those whose copy of CAMPAIGN is sent or queued.\n"
      "Exit code 7: some rows are invalid. 5: it was interrupted; run it again. 4: mail would expire, or the\n"
      "campaign is cancelled.\n"},
@@ -304,7 +307,7 @@ const struct cli_command cli_commands[] = {
      "Removes the address's bounces and manual entries, or only those that match --cause, --tenant and --list. An\n"
      "unsubscribe or complaint goes only if you name its --cause, and its --tenant if several have one.\n"
      "Exit code 3: there was no such entry.\n"},
-    {"suppress", "import", "FILE", 1, 1, TAKES(NEW_ENTRY, CLI_REPLACE), CLI_SUPPRESSION, cli_cmd_suppress_import,
+    {"suppress", "import", "FILE", 1, 1, TAKES(NEW_ENTRY, CLI_REPLACE, READS_LIST), CLI_SUPPRESSION, cli_cmd_suppress_import,
      "import addresses from a file into the suppression list",
      "FILE has one address per line, or is a CSV or JSON export from a mail service; - is standard input. Columns may be\n"
      "named address (or email, recipient), tenant, list, cause and reason. The options supply values that a line lacks, as\n"

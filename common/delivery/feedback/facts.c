@@ -68,11 +68,5 @@ struct pr_slice pr_feedback_subject(struct pr_slice written, struct pr_arena *ar
     if (written.len == 0)
         return written;
     pr_mail_words_convert(pr_slice_head(written, READ_MAX), convert, &text);
-    for (struct pr_slice rest = pr_arena_take(arena, &text); rest.len > 0;) {
-        uint32_t code = 0xfffd; /* for a byte whose charset is not named */
-        size_t n = pr_utf8_first(rest, &code);
-        pr_text_char(&text, code);
-        rest = pr_slice_from(rest, PR_MAX(n, (size_t)1));
-    }
     return pr_utf8_head(pr_arena_take(arena, &text), KEPT_MAX);
 }

@@ -68,6 +68,8 @@ struct cli_command {
     const char *details; /* more lines, or NULL */
 };
 
+enum { CLI_REPEATS_MAX = 32 };
+
 struct cli {
     const struct cli_command *command;
     const char *values[CLI_OPTION_NR]; /* NULL: not given; "" for switches */
@@ -77,12 +79,26 @@ struct cli {
     uint64_t limit;      /* 0: unlimited */
     char **args;
     unsigned n_args;
+    struct {
+        enum cli_option option;
+        const char *value;
+    } repeats[CLI_REPEATS_MAX]; /* all values of the options that may be given several times */
+    size_t n_repeats;
 };
 
 /* Runs the command in the form that -o asks for. */
 int cli_run(struct cli *c);
 
 static inline bool cli_has(const struct cli *c, enum cli_option o) { return c->values[o] != NULL; }
+
+/* For an option that may be given several times. *at begins as 0. NULL: there are no more. */
+static inline const char *cli_next_value(const struct cli *c, enum cli_option o, size_t *at)
+{
+    while (*at < c->n_repeats)
+        if (c->repeats[(*at)++].option == o)
+            return c->repeats[*at - 1].value;
+    return NULL;
+}
 
 struct cli_option_info {
     const char *name;    /* without dashes */

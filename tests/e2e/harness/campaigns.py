@@ -37,7 +37,7 @@ class Campaign:
         """Returns the counts that are not zero."""
         r = self.run("-o", "json", *more, **how)
         assert r.returncode == code, r.stderr
-        return {name: n for name, n in json.loads(r.stdout).items() if n and name not in ("forecast", "suspended")}
+        return {name: n for name, n in json.loads(r.stdout).items() if n and isinstance(n, int) and name != "suspended"}
 
     def copies(self):
         """By address, once the queue is empty."""

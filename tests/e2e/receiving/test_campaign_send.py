@@ -62,9 +62,10 @@ def test_rows_are_counted_and_columns_become_values(campaign, encoding, separato
     campaign.list.write_bytes("".join(separator.join(row) + "\r\n" for row in rows).encode(encoding))
     campaign.letter.write_bytes("<p>¡{{first_name}}! {{#if Paid}}{{cause}}{{else}}Pay{{/if}}</p>".encode(encoding))
     campaign.cli.ok("suppress", "add", listed, "--cause", "unsubscribe")
-    dry = campaign.run("--dry-run")
+    options = ["--encoding", encoding] if encoding == "cp1252" else []
+    dry = campaign.run("--dry-run", *options)
     assert f"{campaign.list}:7: there is no address" in dry.stderr and "expected" in dry.stdout
-    assert campaign.send(code=7) == {"good": 2, "repeated": 1, "invalid": 2, "suppressed": 2, "queued": 2}
+    assert campaign.send(*options, code=7) == {"good": 2, "repeated": 1, "invalid": 2, "suppressed": 2, "queued": 2}
     assert campaign.copies() == Counter([zoe, bob])
     letters = [body_of(parsed(campaign.box.sink.one(to)), "html").strip() for to in (zoe, bob)]
     assert letters == ["<p>¡Zoë &amp; &lt;€&gt;! whales</p>", "<p>¡Bob! Pay</p>"]
@@ -73,8 +74,8 @@ def test_rows_are_counted_and_columns_become_values(campaign, encoding, separato
 @pytest.mark.parametrize(
     ("letter", "options", "said"),
     [
-        ("{{nmae}}", [], "It has the values"),
-        ("{{#if piad}}a{{/if}}", [], 'condition on "piad"'),
+        ("{{nmae}}", [], '"nmae" is not'),
+        ("{{#if piad}}a{{/if}}", [], '"piad" is not'),
         ("a\n{{#if email}}", [], "line 2"),
         ("", [], "is empty"),
         ("a", ["--at", "2020-01-01 09:00"], "has passed"),
@@ -306,7 +307,7 @@ def test_the_search_finds_mail_whose_request_was_invalid(site, campaign):
 def test_the_search_decodes_subjects(site, campaign):
     texts = {"windows-1252": "5 € „ä“", "iso-8859-2": "Łódź", "koi8-r": "Привет", "iso-2022-jp": "こんにちは"}
     written = {text: Header(text, charset).encode().encode() for charset, text in texts.items()}
-    written["Gr\ufffd\ufffde"] = "Grüße".encode("cp1252")
+    written["Gr??e"] = "Grüße".encode("cp1252")
     people = campaign.people(len(written))
     for to, subject in zip(people, written.values(), strict=True):
         site.box.submit(to, b"From: a@src.example\r\nSubject: " + subject + b"\r\n\r\na\r\n")

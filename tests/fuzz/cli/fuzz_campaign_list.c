@@ -31,14 +31,21 @@ static void check_list(struct pr_slice text)
     int fd = memfd_create("list", MFD_CLOEXEC), rc = pr_file_write(fd, text);
     pr_assert(rc == 0);
     (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
-    const char *letter = text.len % 2 == 0 ? NULL : "{{#if name}}Dear {{name}}{{else if [First Name]}}{{email}}{{/if}}";
-    if (cli_readers_open(&r, path, letter) == CLI_OK)
+    const struct cli c = {.args = (char *[]){path, path}, .values[CLI_MULTILINE] = text.len % 3 == 0 ? "no" : NULL};
+    struct cli_letter letter = {0};
+    if (text.len % 4 != 0) {
+        letter.names = json_pack("{s:i, s:i, s:i, s:i, s:i}", "name", HB_TESTED, "plan", HB_COMPARED, "points",
+                                 HB_AS_NUMBER, "due", HB_AS_DATE, "email", HB_PRINTED);
+        letter.compared = json_pack("{s:[s, s]}", "plan", "yes", "1000");
+    }
+    if (cli_readers_open(&r, &c, &letter) == CLI_OK)
         for (enum cli_reader kind; (kind = cli_readers_next(&r, NULL, &line)) != CLI_READER_NR; pr_buf_clear(&line)) {
             pr_assert((kind == CLI_READER_GOOD) == (line.len > 0));
             if (line.len > 0)
                 check_line(pr_buf_slice(&line));
         }
     cli_readers_fini(&r);
+    cli_letter_fini(&letter);
     pr_buf_fini(&line);
     (void)close(fd);
 }
@@ -50,7 +57,7 @@ static void check_cell(struct pr_slice text)
     pr_csv_cell(&row, text);
     pr_buf_str(&row, "end\r\n");
     struct pr_slice rest = pr_buf_slice(&row);
-    bool whole = cli_csv_next(&rest, ",", &record);
+    bool whole = cli_csv_next(&rest, ',', &record);
     pr_assert(whole && rest.len == 0 && record.n == 2 && pr_slice_eq_str(record.fields[1], "end"));
     pr_assert(pr_utf8_valid(pr_buf_slice(&row)));
     struct pr_slice cell = pr_slice_trim(pr_slice_from(pr_buf_slice(&row), row.ptr[0] == '"'));

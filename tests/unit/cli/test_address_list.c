@@ -5,18 +5,19 @@
 #include <setjmp.h>
 #include <cmocka.h>
 
-#include "deploy/cli/commands/suppress/address_list.h"
+#include "deploy/cli/lists/entry.h"
 
 /* Each record as its fields with bars between them, or the number of a bad line. */
 static void check(const char *file, struct pr_slice text, const char *expected)
 {
-    struct cli_address_list l;
+    struct cli_list list;
+    struct cli_entry l = {0};
     struct pr_buf got = {0};
-    cli_address_list_init(&l, text);
-    l.file = file;
-    while (cli_address_list_next(&l)) {
+    if (cli_list_init(&list, &(struct cli){0}, file, CLI_LIST_TO_SUPPRESS, text) != CLI_OK)
+        pr_buf_str(&got, "refused");
+    else while (cli_entry_next(&l, &list)) {
         if (l.fault != NULL)
-            pr_buf_printf(&got, "!%zu", l.line);
+            pr_buf_printf(&got, "!%zu", list.rows.line);
         for (unsigned k = 0; l.fault == NULL && k < CLI_COLUMN_NR; k++)
             if (l.of[k].len > 0)
                 pr_buf_printf(&got, "%s%.*s", k == 0 ? "" : "|", PR_SLICE_ARG(l.of[k]));
@@ -28,7 +29,8 @@ static void check(const char *file, struct pr_slice text, const char *expected)
     }
     assert_string_equal(pr_buf_cstr(&got), expected);
     pr_buf_fini(&got);
-    cli_address_list_fini(&l);
+    pr_buf_fini(&l.reason);
+    cli_list_fini(&list);
 }
 #define CHECK(text, expected) check("", PR_SLICE_LIT(text), expected)
 
@@ -38,7 +40,9 @@ static void test_plain_lines(void **state)
     CHECK("", "");
     CHECK("a@x.example\n\n# b@x.example\n  c@x.example  \r\nd@x.example\re@x.example", "a@x.example c@x.example d@x.example e@x.example ");
     CHECK("\xef\xbb\xbf" "a@x.example\r\n\xef\xbb\xbf" "b@x.example\r\n", "a@x.example b@x.example ");
-    CHECK("Ann <a@x.example>\n\"Doe, J\" <j@x.example>\nmailto:m@x.example\n7;k@x.example;late\n", "a@x.example j@x.example m@x.example k@x.example ");
+    CHECK("Ann <a@x.example>\n\"Doe, J\" <j@x.example>\nmailto:m@x.example\nDoe, K <k@x.example>\n", "a@x.example j@x.example m@x.example k@x.example ");
+    CHECK("7;k@x.example;late\n8;l@x.example\n", "k@x.example l@x.example ");
+    CHECK("id,email\n#N/A,a@x.example\n#12,b@x.example\n# a note, too\n#Cleo,c@x.example\n", "a@x.example b@x.example !5 ");
 }
 
 static void test_header_rows(void **state)
@@ -62,12 +66,14 @@ static void test_a_bad_line_costs_one_line(void **state)
 static void test_fields_of_several_lines(void **state)
 {
     (void)state;
-    CHECK("address,error,day\r\na@x.example,\"gone, try\r\nhelp@x.example, \"\"now\"\"\",1\r\nnobody,,\r\n",
-          "a@x.example|gone, try help@x.example, \"now\" !4 ");
+    CHECK("address,error,day\r\na@x.example,\"gone, try\r\nat help@x.example, \"\"now\"\"\",1\r\nnobody,,\r\n",
+          "a@x.example|gone, try at help@x.example, \"now\" !4 ");
     CHECK("error;email\n\"one\n\n# two\";a@x.example\n", "a@x.example|one  # two ");
     CHECK("a@x.example,\"see\nhelp@x.example\"\nb@x.example,5\" disk\n", "a@x.example b@x.example ");
     CHECK("email,note\na@x.example,\"open\nb@x.example,\"closed\"\nc@x.example,\n", "!2 b@x.example c@x.example ");
     CHECK("email,error,day\na@x.example,\"cut off, try\nhelp@x.example, or", "!2 !3 ");
+    CHECK("email,name\na@x.example,\"Ann\nb@x.example,Bob\"\n", "refused");
+    CHECK("name,email\n\"Ann,a@x.example\nBob\",b@x.example\n", "refused");
     CHECK("\"a b\"@x.example\n", "\"a b\"@x.example ");
 }
 
@@ -77,8 +83,10 @@ static void test_only_the_recipient_is_taken(void **state)
     CHECK("From Email,Email Type,Recipient Email,Type\ns@x.example,html,a@x.example,HardBounce\n", "a@x.example~bounce ");
     CHECK("Sender,Who\ns@x.example,a@x.example\ns@x.example,\n", "a@x.example !3 ");
     CHECK("Recipient,Email\nAnn,a@x.example\n", "a@x.example ");
-    CHECK("one,two\ns@x.example,a@x.example\na@x.example,A@x.example\n", "!2 A@x.example ");
-    CHECK("s@x.example,a@x.example\ns@x.example,b@x.example\n", "!1 !2 ");
+    CHECK("one,two\ns@x.example,a@x.example\na@x.example,A@x.example\n", "refused");
+    CHECK("one,two\na@x.example,A@x.example\n", "a@x.example ");
+    CHECK("email,address\n,s@x.example\na@x.example,\n", "!2 a@x.example ");
+    CHECK("s@x.example,a@x.example\ns@x.example,b@x.example\n", "refused");
     CHECK("Account,s@x.example\n\nName, first|E-Mail\nDoe, J|a@x.example\nName, first|E-Mail\n", "!1 a@x.example ");
     CHECK("email\nA <a@x.example> B <b@x.example>\n", "!2 ");
     CHECK("Doe, J <j@x.example>; a@x.example, b@x.example;\r\n \r\n", "j@x.example a@x.example b@x.example ");
@@ -89,12 +97,14 @@ static void test_json(void **state)
     (void)state;
     CHECK("[]", "");
     CHECK("// saved in May\n```json\n[\"a@x.example\"]\n```\n", "a@x.example ");
-    CHECK("[\"a@x.example\", 7, \"b@x.example\"]", "a@x.example b@x.example !1 ");
+    CHECK("[\"a@x.example\", 7, \"b@x.example\"]", "a@x.example !1 b@x.example ");
     CHECK("{\"email\": \"owner@x.example\",\n \"items\": [{\"from\": \"s@x.example\", \"EmailAddress\": \"a@x.example\", \"Reason\": \"COMPLAINT\"}]}",
           "a@x.example|COMPLAINT~complaint ");
     CHECK("{\"data\": [{\"id\": 1, \"attributes\": {\"email\": \"a@x.example\"}}], \"links\": {}}", "a@x.example ");
     CHECK("{\"address\":\"a@x.example\",\"tenant\":\"shop\",\"tags\":[]}\n{\"address\":\n{\"who\":\"c@x.example\"}\n{\"address\":\"d@x.example\"}\n",
           "a@x.example|shop !2 !3 d@x.example ");
+    CHECK("[{\"email\":\"a@x.example\"},{\"referrer\":{\"email\":\"s@x.example\"}}]", "a@x.example !1 ");
+    CHECK("{\"email\":\"a@x.example\",\"friends\":[{\"email\":\"s@x.example\"}]}\n{\"friends\":[{\"email\":\"s@x.example\"}]}", "a@x.example !2 ");
     CHECK("{\n  \"items\": [\n    {\"email\": \"a@x.example\"},\n", "!1 ");
 }
 
@@ -115,6 +125,9 @@ static void test_exports(void **state)
         {"bounces/spam_reports.json", "[{\"email\":\"a@x.example\",\"created\":1}]", "a@x.example~complaint "},
         {"bounces_and_unsubscribes.csv", "email,created\na@x.example,1", "a@x.example "},
         {"bounces.txt", "a@x.example", "a@x.example "},
+        {"", "email,Opted out\na@x.example,TRUE\nb@x.example,FALSE", "a@x.example~unsubscribe b@x.example "},
+        {"", "email,subscribed\na@x.example,no\nb@x.example,yes\nc@x.example,", "a@x.example~unsubscribe b@x.example c@x.example "},
+        {"", "email,Bounced\na@x.example,1", "a@x.example "},
         {"", "email,event,type\na@x.example,bounce,blocked", "a@x.example~harmless "},
         {"", "email,status\na@x.example,blocked\nb@x.example,subscribed", "a@x.example b@x.example~harmless "},
         {"", "[{\"Email\":\"a@x.example\",\"Type\":\"HardBounce\",\"Inactive\":false}]", "a@x.example~harmless "},

@@ -29,12 +29,12 @@ void cli_mailing_count_invalid(struct cli_mailing *m, size_t line, const char *w
 size_t cli_mailing_next_reader(void *data, struct pr_buf *out)
 {
     struct cli_mailing *m = data;
-    const struct cli_address_list *l = &m->readers.list;
+    const struct cli_rows *l = &m->readers.list.rows;
     const char *test = m->c->values[CLI_TEST];
     enum cli_reader is;
     while ((test == NULL || m->rows[CLI_READER_GOOD] == 0) &&
            (is = cli_readers_next(&m->readers, test, out)) != CLI_READER_NR) {
-        cli_mailing_progress(m, "checking", m->readers.size - l->rest.len, m->readers.size);
+        cli_mailing_progress(m, "checking", l->text.len - l->rest.len, l->text.len);
         if (is == CLI_READER_INVALID)
             cli_mailing_count_invalid(m, l->line, l->fault);
         else
@@ -43,6 +43,28 @@ size_t cli_mailing_next_reader(void *data, struct pr_buf *out)
             return l->line;
     }
     return 0;
+}
+
+/* The two streams may be answered in any order. */
+static void note_good(struct cli_mailing *m, size_t number, struct pr_slice line)
+{
+    cli_mailing_count_domain(m, line);
+    if (m->first_number == 0 || number < m->first_number) {
+        m->first_number = number;
+        pr_buf_clear(&m->first_line);
+        pr_buf_add(&m->first_line, line);
+    }
+}
+
+static json_t *describe_first(const struct cli_mailing *m)
+{
+    json_t *line = m->first_number == 0 ? NULL : pr_tree_parse(pr_buf_slice(&m->first_line)), *first = NULL;
+    struct pr_buf subject = {0};
+    if (line != NULL && cli_letter_subject(&m->letter, json_object_get(line, "substitutions"), &subject))
+        first = json_pack("{s:s, s:s}", "to", pr_tree_text(line, "to"), "subject", pr_buf_cstr(&subject));
+    json_decref(line);
+    pr_buf_fini(&subject);
+    return first != NULL ? first : json_null();
 }
 
 /* Suppressed readers are posted too, so that a search for one finds why there was no mail. */
@@ -60,7 +82,7 @@ static int on_checked(void *data, size_t number, struct pr_slice line, const jso
     } else {
         m->rows[suppressed ? CLI_READER_SUPPRESSED : CLI_READER_GOOD]++;
         if (!suppressed)
-            cli_mailing_count_domain(m, line);
+            note_good(m, number, line);
         (void)fwrite(&(struct cli_checked_line){suppressed ? CLI_SUPPRESSED_LINE : number, line.len},
                      sizeof(struct cli_checked_line), 1, m->checked);
         (void)fwrite(line.ptr, 1, line.len, m->checked);
@@ -74,6 +96,10 @@ void cli_mailing_print_summary(const struct cli *c, const json_t *summary, struc
     for (unsigned i = 0; i < CLI_READER_NR; i++)
         pr_buf_printf(out, "%-12s%lld%s\n", reader_names[i], pr_tree_number(summary, reader_names[i]),
                       i == CLI_READER_KNOWN ? " sent or queued by an earlier run" : "");
+    const json_t *first = json_object_get(summary, "first");
+    cli_readers_print(json_object_get(summary, "list"), out);
+    if (json_is_object(first))
+        pr_buf_printf(out, "subject     %s (for %s)\n", pr_tree_text(first, "subject"), pr_tree_text(first, "to"));
     if (pr_tree_number(summary, "good") > 0)
         cli_wait_print(json_object_get(summary, "forecast"), out);
 }
@@ -91,6 +117,8 @@ int cli_mailing_check(struct cli_mailing *m, json_t *summary)
         return cli_fail(CLI_USAGE, "--at: %s UTC has passed. To send now, leave it out", cli_time(m->at.ms).text);
     for (unsigned i = 0; i < CLI_READER_NR; i++)
         pr_tree_put(summary, reader_names[i], json_integer((json_int_t)m->rows[i]));
+    pr_tree_put(summary, "list", cli_readers_summary(&m->readers));
+    pr_tree_put(summary, "first", describe_first(m));
     if (code == CLI_OK && m->posting.url == NULL && m->rows[CLI_READER_GOOD] > 0)
         pr_tree_put(summary, "forecast", cli_mailing_forecast(m));
     return code == CLI_OK && m->c->output == CLI_TABLE ? cli_show(m->c, summary, NULL, cli_mailing_print_summary)

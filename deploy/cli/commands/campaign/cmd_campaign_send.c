@@ -65,9 +65,7 @@ int cli_cmd_campaign_send(struct cli *c)
         code = cli_letter_open(&m.letter, c, m.posting.url == NULL ? &m.api : NULL);
     cli_mailing_write_head(&m, stored, &head);
     if (code == CLI_OK)
-        code = cli_readers_open(&m.readers, c->args[1], stored ? NULL : pr_buf_cstr(&head));
-    if (code == CLI_OK && m.readers.peeked && m.readers.list.form != CLI_LIST_JSON)
-        code = cli_letter_check_names(&m.letter, m.readers.columns, true, c->args[1]);
+        code = cli_readers_open(&m.readers, c, &m.letter);
     if (m.api.config != NULL)
         pr_buf_printf(&socket, "%s/inject.http", m.api.config->runtime_dir);
     m.posting.socket = pr_buf_cstr(&socket);
@@ -82,6 +80,7 @@ int cli_cmd_campaign_send(struct cli *c)
     cli_letter_fini(&m.letter);
     cli_api_fini(&m.api);
     json_decref(m.domains);
+    pr_buf_fini(&m.first_line);
     pr_buf_fini(&head);
     pr_buf_fini(&socket);
     return code;

@@ -201,7 +201,7 @@ static int parse(struct cli_letter *l, bool is_known)
 
 int cli_letter_open(struct cli_letter *l, const struct cli *c, const struct api *api)
 {
-    const char *encoding = NULL;
+    const char *encoding = c->values[CLI_ENCODING];
     bool is_stored = pr_slice_starts(pr_slice_str(c->args[2]), PR_SLICE_LIT(CLI_STORED_TEMPLATE)),
          is_known = !is_stored;
     *l = (struct cli_letter){0};

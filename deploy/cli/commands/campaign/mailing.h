@@ -25,6 +25,8 @@ struct cli_mailing {
     pr_wall at;
     FILE *checked; /* a struct cli_checked_line before each line */
     json_t *domains;
+    struct pr_buf first_line; /* of the first good reader */
+    size_t first_number;
     size_t rows[CLI_READER_NR], queued;
     size_t uncertain;                /* good readers of whom the queue may have lost the record */
     uint64_t earliest_ms, latest_ms; /* when earlier runs queued the copies that it knows */

@@ -1,65 +1,56 @@
+/* The list is read three times: for its columns, for who has left and how tested cells are written, and for the lines.
+ */
 #include "deploy/cli/commands/campaign/readers.h"
 
-#include <fcntl.h>
-#include <sys/mman.h>
-#include <unistd.h>
+#include <math.h>
+#include <stdlib.h>
 
-#include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/base/scan.h"
-#include "common/base/text.h"
 #include "common/json/tree.h"
-#include "common/mail/mime/word_decode.h"
 #include "common/mail/suppression.h"
 #include "common/sys/clock.h"
-#include "deploy/cli/base/cli.h"
-#include "deploy/cli/base/file.h"
+#include "deploy/cli/lists/cells.h"
 
-enum { PIPED_MAX = 1 << 30, RELEASE_BYTES = 8 << 20 };
+enum { SHOWN_MAX = 40 };
 
-/* Other scripts have whole words outside ASCII. */
-bool cli_western_decode(struct pr_slice text, struct pr_buf *out)
+/* The map has pointers to these. */
+enum known { KNOWN_SERVED, KNOWN_LEFT, KNOWN_UNREADABLE, KNOWN_NOTHING };
+static const enum known knowns[] = {KNOWN_SERVED, KNOWN_LEFT, KNOWN_UNREADABLE};
+
+static uint64_t key_of(struct cli_readers *r, struct pr_slice address)
 {
-    enum { LETTERS_MAX = 3 };
-    for (size_t i = 0, run = 0; i < text.len; i++) {
-        run = (unsigned char)text.ptr[i] >= 0xc0 ? run + 1 : 0;
-        if (run > LETTERS_MAX)
-            return false;
-    }
-    pr_mail_latin1_decode(text, out);
-    return true;
+    pr_buf_clear(&r->scratch);
+    pr_mail_suppression_address(address, &r->scratch);
+    return pr_hash(pr_buf_slice(&r->scratch), r->addresses.seed);
 }
 
-static struct pr_slice as_utf8(struct cli_readers *r, struct pr_slice text)
+static enum known known_of(const struct cli_readers *r, uint64_t key)
 {
-    if (pr_utf8_valid(text))
-        return text;
-    pr_buf_clear(&r->scratch);
-    if (!cli_western_decode(text, &r->scratch)) {
-        r->list.fault = "the text is neither UTF-8 nor Windows-1252: save the list as \"CSV UTF-8\"";
-    } else if (!r->said_charset) {
-        cli_note("%s is read as Windows-1252. If \"%.60s\" looks wrong, save it as \"CSV UTF-8\"", r->list.file,
-                 pr_buf_cstr(&r->scratch));
-        r->said_charset = true;
-    }
-    return pr_slice_str(pr_buf_cstr(&r->scratch));
+    const enum known *known = pr_map_get(&r->addresses, key);
+    return known == NULL ? KNOWN_NOTHING : *known;
+}
+
+static void remember(struct cli_readers *r, uint64_t key, enum known known)
+{
+    (void)pr_map_put(&r->addresses, key, (void *)(uintptr_t)&knowns[known]);
 }
 
 /* ---- columns ---- */
 
 static void add_column(json_t *columns, struct pr_slice name, size_t index)
 {
-    bool taken = json_object_getn(columns, name.ptr, name.len) != NULL;
-    if (name.len > 0)
+    if (name.len > 0) {
+        bool taken = json_object_getn(columns, name.ptr, name.len) != NULL;
         (void)json_object_setn_new(columns, name.ptr, name.len, taken ? json_null() : json_integer((json_int_t)index));
+    }
 }
 
 static void name_columns(struct cli_readers *r)
 {
-    json_t *exact = json_object(), *header;
-    size_t index;
-    json_array_foreach (r->list.names, index, header) {
-        struct pr_slice name = as_utf8(r, pr_slice_str(json_string_value(header)));
+    json_t *exact = json_object();
+    for (size_t index = 0; index < r->list.n_columns; index++) {
+        struct pr_slice name = cli_rows_name(&r->list.rows, index);
         struct pr_buf plain = {0};
         for (struct pr_slice word, rest = name; (word = pr_take_word(&rest, " -_./:()*?#\r\n")).len > 0;)
             pr_buf_printf(&plain, "%s%.*s", plain.len > 0 ? "_" : "", PR_SLICE_ARG(word));
@@ -73,138 +64,234 @@ static void name_columns(struct cli_readers *r)
     pr_tree_put(r->columns, "email", json_true()); /* the address itself */
 }
 
-/* A misspelt value is an error for the server too, but a misspelt condition would just be false. */
-static int check_conditions(const struct cli_readers *r, struct pr_slice letter)
+static int check_names(const struct cli_readers *r, const struct cli_letter *letter)
 {
-    for (size_t at; (at = pr_slice_find_slice(letter, PR_SLICE_LIT("{{"))) != SIZE_MAX;) {
-        letter = pr_slice_from(letter, at + 2);
-        struct pr_slice tag = pr_slice_head(letter, pr_slice_find(letter, '}')), helper = pr_take_word(&tag, " ~");
-        if (pr_slice_eq_str(helper, "else"))
-            (void)pr_take_word(&tag, " ");
-        else if (!pr_slice_starts(helper, PR_SLICE_LIT("#")))
+    const struct cli_list *l = &r->list;
+    if (l->address_column == SIZE_MAX)
+        return CLI_OK;
+    int code = cli_letter_check_names(letter, r->columns, l->rows.layout.form != CLI_LIST_JSON, l->path);
+    for (size_t i = 0; code != CLI_OK && i < l->n_columns; i++)
+        if (!pr_utf8_valid(cli_rows_name(&l->rows, i)))
+            return cli_fail(code, "the name of column %zu has bytes that are not text: " CLI_LIST_NOT_TEXT, i + 1);
+    return code;
+}
+
+static int choose_columns(struct cli_readers *r, const struct cli *c, const struct cli_letter *letter)
+{
+    const char *name;
+    json_t *index;
+    r->readings = pr_calloc(r->list.n_columns + 1, sizeof *r->readings);
+    for (size_t i = 0; i < r->list.n_columns; i++)
+        r->readings[i] = (struct cli_reading){.list = &r->list, .column = i, .compared = json_array()};
+    json_object_foreach (r->columns, name, index) {
+        if (json_is_null(index) || (letter->names != NULL && json_object_get(letter->names, name) == NULL))
             continue;
-        tag = pr_slice_trim(tag);
-        bool bracketed = pr_slice_starts(tag, PR_SLICE_LIT("["));
-        struct pr_slice name = pr_take_word(&tag, bracketed ? "[]" : " ~");
-        if (name.len > 0 && (bracketed || (pr_all_alnum(name, "_-") && !pr_is_digit(name.ptr[0]))) &&
-            json_object_getn(r->used, name.ptr, name.len) == NULL && !pr_slice_eq_str(name, "unsubscribe_url"))
-            return cli_fail(CLI_FAILED, "the letter has a condition on \"%.*s\", but %s has no such column, or several",
-                            PR_SLICE_ARG(name), r->list.file);
+        pr_tree_put(r->used, name, json_incref(index));
+        if (json_is_true(index))
+            continue;
+        struct cli_reading *reading = &r->readings[json_integer_value(index)];
+        reading->uses |= HB_PRINTED | (unsigned)pr_tree_number(letter->names, name);
+        reading->is_unknown = letter->names == NULL;
+        (void)json_array_extend(reading->compared, json_object_get(letter->compared, name));
+    }
+    for (size_t at = 0, column = 0; (name = cli_next_value(c, CLI_READ_AS, &at)) != NULL;) {
+        struct pr_slice form;
+        if (cli_list_find_pair(&r->list, CLI_READ_AS, name, &column, &form) != CLI_OK ||
+            cli_reading_set(&r->readings[column], form) != CLI_OK)
+            return CLI_USAGE;
     }
     return CLI_OK;
 }
 
-/* ---- the file ---- */
-
-/* A file is mapped, so that only the part that is being read takes memory. */
-static int load(struct cli_readers *r, const char *path)
+/* A value of a JSON list that keeps its own type; NULL: the cell is text. */
+static json_t *typed_value(const struct cli_readers *r, size_t column)
 {
-    struct stat st;
-    if (strcmp(path, "-") != 0 && stat(path, &st) == 0 && S_ISREG(st.st_mode)) {
-        int fd = open(path, O_RDONLY | O_CLOEXEC);
-        void *start = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
-        (void)close(fd);
-        if (start != MAP_FAILED)
-            r->mapped = pr_slice(start, (size_t)st.st_size);
-    }
-    return r->mapped.len > 0 ? 0 : cli_read_file(path, PIPED_MAX, &r->text, NULL);
+    struct pr_slice name = cli_rows_name(&r->list.rows, column);
+    json_t *value = r->list.rows.fields == NULL ? NULL : json_object_getn(r->list.rows.fields, name.ptr, name.len);
+    bool is_text = json_is_string(value) || (json_is_boolean(value) && (r->readings[column].uses & HB_COMPARED) != 0);
+    return is_text ? NULL : value;
 }
 
-int cli_readers_open(struct cli_readers *r, const char *path, const char *letter)
+/* ---- the second pass ---- */
+
+static bool is_used(const struct cli_readers *r, size_t column)
 {
-    struct pr_text_fault fault;
-    struct pr_slice text;
-    const char *name;
-    json_t *index;
+    return r->readings[column].uses != 0 || column == r->list.address_column;
+}
+
+/* Nobody knows what a row with a fault says, so its address gets no mail from another row either. */
+static void remember_unreadable(struct cli_readers *r)
+{
+    const struct cli_csv *record = &r->list.rows.record;
+    struct pr_slice address = r->list.address;
+    for (size_t i = 0; address.len == 0 && record->n != r->list.n_columns && i < record->n; i++)
+        address = cli_cell_address(record->fields[i]);
+    if (address.len > 0 && r->audience.n > 0 && known_of(r, key_of(r, address)) == KNOWN_NOTHING)
+        remember(r, key_of(r, address), KNOWN_UNREADABLE);
+}
+
+static int refuse_bad_bytes(const struct cli_list *l, size_t column)
+{
+    if (!l->columns[column].has_bad_bytes || pr_utf8_valid(cli_csv_field(&l->rows.record, column)))
+        return CLI_OK;
+    return cli_fail(CLI_USAGE, "%s:%zu: \"%s\" has bytes that are not text: " CLI_LIST_NOT_TEXT, l->path, l->rows.line,
+                    cli_list_label(l, column).text);
+}
+
+static int study_row(struct cli_readers *r)
+{
+    const struct cli_list *l = &r->list;
+    bool may_get_mail = false;
+    int code = l->address_column == SIZE_MAX ? CLI_OK : refuse_bad_bytes(l, l->address_column);
+    if (l->rows.fault != NULL) {
+        remember_unreadable(r);
+        return code;
+    }
+    for (size_t i = 0; code == CLI_OK && i < r->audience.n; i++)
+        if (l->columns[r->audience.gates[i].column].consent != CLI_CONSENT_REFUSED_AT)
+            code = refuse_bad_bytes(l, r->audience.gates[i].column);
+    if (code == CLI_OK)
+        code = cli_audience_judge(&r->audience, &may_get_mail);
+    if (!may_get_mail)
+        remember(r, key_of(r, l->address), KNOWN_LEFT);
+    for (size_t i = 0; code == CLI_OK && i < l->n_columns; i++) {
+        if (may_get_mail && r->readings[i].uses != 0)
+            code = refuse_bad_bytes(l, i);
+        if (cli_reading_is_needed(&r->readings[i]) && typed_value(r, i) == NULL)
+            cli_reading_see(&r->readings[i], cli_csv_field(&l->rows.record, i));
+    }
+    return code;
+}
+
+/* A letter with a branch for those who have said no seems to be meant for them too. */
+static int refuse_tested_consent(const struct cli_readers *r, const struct cli_gate *gate)
+{
+    const struct cli_list *l = &r->list;
+    enum cli_consent consent = l->columns[gate->column].consent;
+    if (gate->stopped == 0 || gate->values.ptr != NULL ||
+        (consent != CLI_CONSENT_GIVEN && consent != CLI_CONSENT_REFUSED) ||
+        (r->readings[gate->column].uses & (HB_TESTED | HB_COMPARED)) == 0)
+        return CLI_OK;
+    return cli_fail(CLI_USAGE,
+                    "%s: \"%s\" seems to say who gets mail, but the letter tests it too. Name the values that get mail "
+                    "with --send-if %s, or add --ignore-column %s",
+                    l->path, cli_list_label(l, gate->column).text, cli_list_argument(l, gate->column, "=VALUE").text,
+                    cli_list_argument(l, gate->column, "").text);
+}
+
+static int study(struct cli_readers *r)
+{
+    bool is_needed = r->audience.n > 0;
+    int code = CLI_OK;
+    for (size_t i = 0; i < r->list.n_columns; i++)
+        is_needed =
+            is_needed || cli_reading_is_needed(&r->readings[i]) || (is_used(r, i) && r->list.columns[i].has_bad_bytes);
+    while (is_needed && code == CLI_OK && cli_list_next(&r->list))
+        code = study_row(r);
+    for (size_t i = 0; code == CLI_OK && i < r->audience.n; i++)
+        code = refuse_tested_consent(r, &r->audience.gates[i]);
+    for (size_t i = 0; code == CLI_OK && i < r->list.n_columns; i++)
+        if (cli_reading_is_needed(&r->readings[i]))
+            code = cli_reading_decide(&r->readings[i]);
+    cli_list_rewind(&r->list);
+    return code;
+}
+
+int cli_readers_open(struct cli_readers *r, const struct cli *c, const struct cli_letter *letter)
+{
     *r = (struct cli_readers){.columns = json_object(), .used = json_object()};
-    pr_map_init(&r->seen, pr_random_seed());
-    int error = load(r, path);
-    if (error != 0 ||
-        pr_text_open(r->mapped.len > 0 ? r->mapped : pr_buf_slice(&r->text), &r->converted, &text, &fault) != 0)
-        return cli_fail(CLI_FAILED, "cannot read %s: %s", path, error != 0 ? strerror(error) : fault.text);
-    if (pr_slice_find(pr_slice_head(text, 16), '\0') != SIZE_MAX)
-        return cli_fail(CLI_FAILED, "%s is not a text file: save the list as \"CSV UTF-8\"", path);
-    r->size = text.len;
-    cli_address_list_init(&r->list, text);
-    r->list.file = path;
-    r->list.of_readers = true;
-    while ((r->peeked = cli_address_list_next(&r->list)) && r->list.line <= r->list.titles)
-        cli_note("%s:%zu: %s", path, r->list.line, r->list.fault);
+    pr_map_init(&r->addresses, pr_random_seed());
+    int code = cli_list_open(&r->list, c, c->args[1], CLI_LIST_TO_MAIL);
+    if (code != CLI_OK)
+        return code;
     name_columns(r);
-    json_object_foreach (r->columns, name, index)
-        if (!json_is_null(index) && (letter == NULL || strstr(letter, name) != NULL))
-            pr_tree_put(r->used, name, json_incref(index));
-    return !r->peeked || r->list.form == CLI_LIST_JSON ? CLI_OK : check_conditions(r, pr_slice_str(letter));
+    code = check_names(r, letter);
+    if (code == CLI_OK)
+        code = choose_columns(r, c, letter);
+    if (code == CLI_OK)
+        code = cli_audience_init(&r->audience, &r->list, c);
+    return code == CLI_OK ? study(r) : code;
 }
 
 void cli_readers_fini(struct cli_readers *r)
 {
-    if (r->mapped.len > 0)
-        (void)munmap((void *)(uintptr_t)r->mapped.ptr, r->mapped.len);
-    cli_address_list_fini(&r->list);
+    for (size_t i = 0; r->readings != NULL && i < r->list.n_columns; i++)
+        json_decref(r->readings[i].compared);
+    pr_free(r->readings);
+    cli_audience_fini(&r->audience);
+    cli_list_fini(&r->list);
     json_decref(r->columns);
     json_decref(r->used);
-    pr_buf_fini(&r->text);
-    pr_buf_fini(&r->converted);
     pr_buf_fini(&r->scratch);
-    pr_map_fini(&r->seen);
+    pr_map_fini(&r->addresses);
 }
 
-/* ---- rows ---- */
+/* ---- the lines ---- */
 
-static void add_values(struct cli_readers *r, struct pr_buf *out)
+/* Returns NULL, or what is wrong with the cell. */
+static const char *add_value(const struct cli_readers *r, size_t column, struct pr_buf *out)
 {
-    const struct cli_address_list *l = &r->list;
-    const json_t *entry = json_array_get(l->entries, l->entry - 1);
+    const json_t *value = typed_value(r, column);
+    if (value == NULL)
+        return cli_reading_write(&r->readings[column], cli_csv_field(&r->list.rows.record, column), out);
+    if (json_is_real(value) && fabs(json_real_value(value)) >= 0x1p53)
+        return "too long for a number in JSON: put it in quotes";
+    char *text = json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY);
+    pr_json(out, J_RAW(NULL, pr_slice_str(text)));
+    free(text);
+    return NULL;
+}
+
+static bool add_values(struct cli_readers *r, struct pr_buf *out)
+{
+    struct cli_list *l = &r->list;
     const char *name;
     json_t *index;
-    if (json_is_object(entry)) {
-        pr_tree_write(entry, out);
-        out->len--; /* its line end */
-        return;
-    }
-    pr_json(out, J_OPEN_OBJECT(NULL));
     json_object_foreach (r->used, name, index) {
-        size_t i = (size_t)json_integer_value(index);
-        struct pr_slice value = i < l->record.n ? l->record.fields[i] : PR_SLICE_LIT("");
+        size_t column = (size_t)json_integer_value(index);
+        struct pr_slice cell = cli_csv_field(&l->rows.record, column);
+        if (!json_is_true(index) && l->rows.fields != NULL && cell.ptr == NULL)
+            continue;
         pr_json(out, J_KEY(pr_slice_str(name)));
+        const char *why = json_is_true(index) ? NULL : add_value(r, column, out);
         if (json_is_true(index))
-            pr_json(out, J_SLICE(NULL, l->of[CLI_COLUMN_ADDRESS]));
-        else if (pr_slice_ieq_str(value, "false")) /* as strings, these two would be true in a condition */
-            pr_json(out, J_BOOL(NULL, false));
-        else if (pr_slice_eq_str(value, "0"))
-            pr_json(out, J_UINT(NULL, 0));
-        else
-            pr_json(out, J_SLICE(NULL, as_utf8(r, value)));
+            pr_json(out, J_SLICE(NULL, l->address));
+        if (why != NULL) {
+            pr_buf_clear(&r->scratch);
+            pr_buf_printf(&r->scratch, "\"%s\" has \"%.*s\", which is %s", cli_list_label(l, column).text,
+                          PR_SLICE_ARG(pr_utf8_head(cell, SHOWN_MAX)), why);
+            l->rows.fault = pr_buf_cstr(&r->scratch);
+            return false;
+        }
     }
-    pr_json(out, J_CLOSE_OBJECT);
+    return true;
 }
 
 enum cli_reader cli_readers_next(struct cli_readers *r, const char *to, struct pr_buf *out)
 {
-    struct cli_address_list *l = &r->list;
+    struct cli_list *l = &r->list;
     size_t start = out->len;
-    if (!r->peeked && !cli_address_list_next(l))
+    if (!cli_list_next(l))
         return CLI_READER_NR;
-    r->peeked = false;
-    if (r->size - l->rest.len >= r->released) {
-        (void)madvise((void *)(uintptr_t)r->mapped.ptr, r->mapped.len, MADV_DONTNEED);
-        r->released += RELEASE_BYTES;
-    }
-    if (l->fault != NULL)
+    if (l->rows.fault != NULL)
         return CLI_READER_INVALID;
-    pr_buf_clear(&r->scratch);
-    pr_mail_suppression_address(l->of[CLI_COLUMN_ADDRESS], &r->scratch);
-    if (pr_map_put(&r->seen, pr_hash(pr_buf_slice(&r->scratch), r->seen.seed), r) != NULL)
-        return CLI_READER_REPEATED;
-    if (l->says.cause != MAIL_CAUSE_NR)
-        return CLI_READER_SUPPRESSED;
-    pr_json(out, J_OPEN_OBJECT(NULL), J_SLICE("to", to != NULL ? pr_slice_str(to) : l->of[CLI_COLUMN_ADDRESS]),
-            J_KEY(PR_SLICE_LIT("substitutions")));
-    add_values(r, out);
-    pr_json(out, J_CLOSE_OBJECT, J_END_LINE);
-    if (l->fault == NULL)
-        return CLI_READER_GOOD;
-    out->len = start;
-    return CLI_READER_INVALID;
+    uint64_t key = key_of(r, l->address);
+    enum known known = known_of(r, key);
+    if (known == KNOWN_SERVED || known == KNOWN_LEFT) {
+        remember(r, key, KNOWN_SERVED);
+        return known == KNOWN_LEFT ? CLI_READER_SUPPRESSED : CLI_READER_REPEATED;
+    }
+    if (known == KNOWN_UNREADABLE) {
+        l->rows.fault = "its address is also in an invalid row, which may say that this reader has left";
+        return CLI_READER_INVALID;
+    }
+    pr_json(out, J_OPEN_OBJECT(NULL), J_SLICE("to", to != NULL ? pr_slice_str(to) : l->address),
+            J_OPEN_OBJECT("substitutions"));
+    if (!add_values(r, out)) {
+        out->len = start;
+        return CLI_READER_INVALID;
+    }
+    pr_json(out, J_CLOSE_OBJECT, J_CLOSE_OBJECT, J_END_LINE);
+    remember(r, key, KNOWN_SERVED);
+    return CLI_READER_GOOD;
 }

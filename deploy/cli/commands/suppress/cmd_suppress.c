@@ -3,18 +3,16 @@
 
 #include "common/base/alloc.h"
 #include "common/base/json.h"
-#include "common/base/text.h"
 #include "common/conf/suppression.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
-#include "deploy/cli/base/file.h"
 #include "deploy/cli/base/table.h"
 #include "deploy/cli/client/request.h"
-#include "deploy/cli/commands/suppress/address_list.h"
+#include "deploy/cli/lists/entry.h"
 
 #define PATH "/api/v2/suppressions"
 
-enum { PAGE = 5000, BATCH = 5000, BATCH_BYTES = 400 * 1024, BAD_LINES_SHOWN = 20, FILE_MAX = 1 << 30 };
+enum { PAGE = 5000, BATCH = 5000, BATCH_BYTES = 400 * 1024, BAD_LINES_SHOWN = 20 };
 enum { ROWS_LOOKED_AT = 1000 }; /* for the traces of a wrong import */
 
 /* ---- list, show ---- */
@@ -260,7 +258,7 @@ int cli_cmd_suppress_rm(struct cli *c) { return change(c, "remove", "removed"); 
 
 struct import {
     const struct cli *c;
-    struct pr_slice text;
+    struct cli_list *list;
     bool quiet;
     uint64_t causes[MAIL_CAUSE_NR], harmless, unexplained;
     uint64_t active, explained, overruled; /* rows, by what the file says of them */
@@ -270,7 +268,7 @@ struct import {
 };
 
 /* MAIL_CAUSE_NR: the row is not imported. */
-static enum mail_cause cause_of(struct import *i, const struct cli_address_list *l)
+static enum mail_cause cause_of(struct import *i, const struct cli_entry *l)
 {
     enum mail_cause given = pr_mail_cause_named(pr_slice_str(i->c->values[CLI_CAUSE]));
     if (l->of[CLI_COLUMN_CAUSE].len > 0)
@@ -288,7 +286,7 @@ static enum mail_cause cause_of(struct import *i, const struct cli_address_list 
     if (l->says.cause != MAIL_CAUSE_NR)
         return l->says.cause;
     if (i->unexplained++ == 0) {
-        i->first_unexplained = l->line;
+        i->first_unexplained = i->list->rows.line;
         i->first_is_unclear = l->says.unclear;
     }
     return MAIL_CAUSE_NR;
@@ -302,16 +300,14 @@ static bool overrides(const struct cli *c, enum cli_option o, struct pr_slice ce
 /* A removal has the cause of its request, and includes the harmless rows and the active readers. */
 static int send_rows(struct import *i, struct changing *x, bool removes, size_t most)
 {
-    struct cli_address_list l;
+    struct cli_entry l = {.tenant_given = cli_has(i->c, CLI_TENANT)};
     struct pr_buf tags = {0};
     int code = CLI_OK;
-    cli_address_list_init(&l, i->text);
-    l.file = i->c->args[0];
-    l.tenant_given = cli_has(i->c, CLI_TENANT);
-    while (code == CLI_OK && most-- > 0 && cli_address_list_next(&l)) {
+    cli_list_rewind(i->list);
+    while (code == CLI_OK && most-- > 0 && cli_entry_next(&l, i->list)) {
         if (l.fault != NULL) {
             if (x->bad++ < BAD_LINES_SHOWN && !i->quiet)
-                cli_note("%s:%zu: %s", l.file, l.line, l.fault);
+                cli_note("%s:%zu: %s", i->list->path, i->list->rows.line, l.fault);
             continue;
         }
         enum mail_cause cause = cause_of(i, &l);
@@ -334,7 +330,9 @@ static int send_rows(struct import *i, struct changing *x, bool removes, size_t 
     for (unsigned k = 0; k < CLI_COLUMN_NR && !i->quiet; k++)
         if (l.ignored[k])
             cli_note("the column \"%s\" is ignored, because this is another service's export", cli_column_names[k]);
-    cli_address_list_fini(&l);
+    if (l.lost_reason && !i->quiet)
+        cli_note("reasons with bytes that are not text are left out. To keep them, " CLI_LIST_NOT_TEXT);
+    pr_buf_fini(&l.reason);
     pr_buf_fini(&tags);
     return code == CLI_OK ? send_batch(x) : code;
 }
@@ -344,7 +342,7 @@ enum pass { PASS_LOOK, PASS_REMOVE, PASS_ADD };
 /* Goes through the file once more. The first two are about the operator's entries with that cause. */
 static int read_again(const struct import *first, enum pass pass, enum mail_cause cause, uint64_t *ret_changed)
 {
-    struct import i = {.c = first->c, .text = first->text, .quiet = true};
+    struct import i = {.c = first->c, .list = first->list, .quiet = true};
     struct changing x;
     int code = begin(i.c, pass == PASS_ADD ? "add" : "remove", &x);
     x.api.quiet = pass == PASS_LOOK;
@@ -416,9 +414,23 @@ static void tell_limited(uint64_t rows, const char *column)
                  column, (unsigned long long)rows);
 }
 
+/* A file that has no choice of columns and no comments needs no words. */
+static void tell_reading(const struct cli_list *l)
+{
+    size_t with_addresses = 0;
+    for (size_t i = 0; i < l->n_columns; i++)
+        with_addresses += l->columns[i].addresses > 0;
+    if (with_addresses > 1)
+        cli_note("the addresses are from \"%s\"; --address-column names another column",
+                 cli_list_label(l, l->address_column).text);
+    if (l->rows.other_lines[CLI_LINE_COMMENT] > 0)
+        cli_note("comment lines: %zu", l->rows.other_lines[CLI_LINE_COMMENT]);
+}
+
 static void tell_counts(const struct import *i, const struct changing *x)
 {
     static const char *const stops[] = {"all", "normal and bulk", "bulk", "no"};
+    tell_reading(i->list);
     for (enum mail_cause k = 0; k < MAIL_CAUSE_NR; k++)
         if (i->causes[k] > 0)
             cli_note("%s: %llu (stops %s mail)", pr_mail_cause_names[k], (unsigned long long)i->causes[k],
@@ -438,20 +450,19 @@ static void tell_counts(const struct import *i, const struct changing *x)
 int cli_cmd_suppress_import(struct cli *c)
 {
     static const enum cli_option causes[] = {CLI_CAUSE, CLI_REPLACE};
-    struct pr_buf text = {0};
+    struct cli_list list;
     struct changing x;
-    struct pr_text_fault fault;
     uint64_t removed = 0;
     for (size_t k = 0; k < PR_ARRAY_LEN(causes); k++)
         if (cli_has(c, causes[k]) && pr_mail_cause_named(pr_slice_str(c->values[causes[k]])) == MAIL_CAUSE_NR)
             return cli_fail(CLI_USAGE, "--%s must be %s", cli_options[causes[k]].name, cli_options[CLI_CAUSE].help);
-    int error = cli_read_file(c->args[0], FILE_MAX, &text, NULL);
-    if (error != 0 || pr_text_open_buf(&text, &fault) != 0) {
-        pr_buf_fini(&text);
-        return cli_fail(CLI_FAILED, "cannot read %s: %s", c->args[0], error != 0 ? strerror(error) : fault.text);
+    int code = cli_list_open(&list, c, c->args[0], CLI_LIST_TO_SUPPRESS);
+    if (code != CLI_OK) {
+        cli_list_fini(&list);
+        return code;
     }
-    struct import i = {.c = c, .text = pr_buf_slice(&text)};
-    int code = begin(c, "add", &x);
+    struct import i = {.c = c, .list = &list};
+    code = begin(c, "add", &x);
     if (code == CLI_OK)
         code = send_rows(&i, &x, false, SIZE_MAX);
     x.bad += i.unexplained;
@@ -459,7 +470,7 @@ int cli_cmd_suppress_import(struct cli *c)
         tell_counts(&i, &x);
         code = replace_earlier(&i, &removed);
     }
-    pr_buf_fini(&text);
+    cli_list_fini(&list);
     code = end(c, &x, code, "added");
     return code == CLI_NOTHING && removed + i.harmless > 0 ? CLI_OK : code;
 }

@@ -2,8 +2,8 @@
  * exports.
  *
  * Thread: any. Pure. */
-#ifndef PR_DEPLOY_CLI_COMMANDS_SUPPRESS_COLUMN_NAMES_H
-#define PR_DEPLOY_CLI_COMMANDS_SUPPRESS_COLUMN_NAMES_H
+#ifndef PR_DEPLOY_CLI_LISTS_COLUMN_NAMES_H
+#define PR_DEPLOY_CLI_LISTS_COLUMN_NAMES_H
 
 #include "common/mail/heard.h"
 
@@ -32,6 +32,8 @@ enum cli_holds {
 };
 
 enum cli_holds cli_column_holds(struct pr_slice name);
+/* Also true of a name like "Work Email", which does not say whose address it is. */
+bool cli_column_may_hold_address(struct pr_slice name);
 /* For words like HardBounce; MAIL_CAUSE_NR: it is none of them. */
 enum mail_cause cli_column_cause(struct pr_slice word);
 /* For words like SoftBounce. "Blocked" counts only as a type of bounce: elsewhere a person may have done that. */

@@ -1,4 +1,4 @@
-#include "deploy/cli/commands/suppress/exports.h"
+#include "deploy/cli/lists/exports.h"
 
 #include <string.h>
 

@@ -1,10 +1,10 @@
 /* exports.h - what a row in the export of Mailchimp, Mailgun, SendGrid, Postmark or Amazon SES says about its address.
  *
  * Thread: any. Pure. */
-#ifndef PR_DEPLOY_CLI_COMMANDS_SUPPRESS_EXPORTS_H
-#define PR_DEPLOY_CLI_COMMANDS_SUPPRESS_EXPORTS_H
+#ifndef PR_DEPLOY_CLI_LISTS_EXPORTS_H
+#define PR_DEPLOY_CLI_LISTS_EXPORTS_H
 
-#include "deploy/cli/commands/suppress/column_names.h"
+#include "deploy/cli/lists/column_names.h"
 
 struct cli_export_verdict {
     enum mail_cause cause; /* MAIL_CAUSE_NR: the row does not say */
