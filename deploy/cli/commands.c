@@ -1,6 +1,7 @@
 /* commands.c - every command of postrider, in the order of its help. */
 #include "common/base/alloc.h"
 #include "deploy/cli/base/commands.h"
+#include "deploy/cli/commands/campaign/hours.h"
 #include "deploy/cli/commands/campaign/states.h"
 #include "deploy/cli/customers/erase.h"
 #include "deploy/cli/names.h"
@@ -231,7 +232,7 @@ const struct cli_command cli_commands[] = {
      "Without --origin it ends the operator's suspension or, if there is none, the reputation guard's.\n"},
     {"campaign", "send", "CAMPAIGN READERS LETTER", 3, 3,
      TAKES(CLI_FROM, CLI_SUBJECT, CLI_REPLY_TO, CLI_TEXT_FILE, CLI_TEST, CLI_SEND_AT, CLI_DRY_RUN, CLI_YES, CLI_LIMIT,
-           READS_LIST, CLI_SEND_IF, CLI_READ_AS,
+           READS_LIST, CLI_SEND_IF, CLI_READ_AS, CLI_HOURS, CLI_TIME_ZONE, CLI_ATTACH,
            CLI_TENANT, CLI_NEW_NAME, CLI_LIST, CLI_CLASS, CLI_ALLOW_DUPLICATES, CLI_INJECT_URL),
      CLI_SHAPING, cli_cmd_campaign_send, "send a letter to each reader in a list, once",
      "  postrider campaign send spring readers.csv letter.html --from news@example.com --subject 'Our sale'\n\n"
@@ -246,6 +247,11 @@ const struct cli_command cli_commands[] = {
      "list campaigns with their state and progress",
      "A campaign is scheduled, sending, suspended, cancelled or done. The numbers are recipients. One that `campaign send`\n"
      "did not submit is done when its queue is empty and it has had no new mail for five minutes.\n"},
+    {"campaign", "hours", "CAMPAIGN HOURS", 2, 2, TAKES(WISHES, CLI_TIME_ZONE, CLI_TENANT, CLI_NEW_NAME), CLI_SHAPING, cli_cmd_campaign_hours,
+     "set, change or remove the sending hours of a campaign",
+     "  postrider campaign hours spring 08:00-20:00 --time-zone Europe/Berlin\n\n"
+     "Outside HOURS, the campaign's queued and future mail waits, retries too. They may span midnight; `any` removes them.\n"
+     "--tenant is needed if several tenants have a campaign of that name. Exit code 7: a shard has not confirmed it.\n"},
     {"campaign", "cancel", "CAMPAIGN", 1, 1, TAKES(WISHES, CLI_TENANT, CLI_YES, CLI_NEW_NAME), CLI_SHAPING, cli_cmd_campaign_cancel,
      "delete a campaign's mail, and refuse more of it",
      "Without --yes, it shows how many messages and recipients are queued, and asks. Nobody gets a bounce. A message whose\n"

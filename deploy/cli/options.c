@@ -61,9 +61,9 @@ static int take_option(struct cli *c, int argc, char **argv, int *i)
             return cli_fail(CLI_USAGE, "--%s needs a value: --%s %s", o->name, o->name, o->metavar);
         value = argv[++*i];
     }
-    if (which == CLI_SEND_IF || which == CLI_IGNORE_COLUMN || which == CLI_READ_AS) {
+    if (which == CLI_SEND_IF || which == CLI_IGNORE_COLUMN || which == CLI_READ_AS || which == CLI_ATTACH) {
         if (c->n_repeats == CLI_REPEATS_MAX)
-            return cli_fail(CLI_USAGE, "at most %d options can name columns", CLI_REPEATS_MAX);
+            return cli_fail(CLI_USAGE, "at most %d options can name columns or attachments", CLI_REPEATS_MAX);
         c->repeats[c->n_repeats].option = (enum cli_option)which;
         c->repeats[c->n_repeats++].value = value;
     } else if (c->values[which] != NULL) {

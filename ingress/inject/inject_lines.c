@@ -47,7 +47,10 @@ static json_t *parse(const struct inject_lines *l, struct pr_slice text)
 {
     json_error_t error;
     json_t *value = NULL;
-    if (l->too_long)
+    if (l->too_long && l->head_bytes == 0)
+        (void)ing_inject_fail(l->request, 413, "the message is larger than %llu octets",
+                              (unsigned long long)l->request->limits.message_size_max);
+    else if (l->too_long)
         (void)ing_inject_fail(l->request, 413, "the line is longer than %zu octets", line_max(l));
     else if (pr_tree_count_values(text) > LINE_VALUES_MAX)
         (void)ing_inject_fail(l->request, 413, "the line has more than %d values", LINE_VALUES_MAX);

@@ -48,6 +48,10 @@ OPTION(CLI_READ_AS, "read-as", 0, "COLUMN=FORM",
 OPTION(CLI_MULTILINE, "multiline", 0, "yes|no", "whether a quoted cell may span lines that look like rows")
 OPTION(CLI_TEST, "test", 0, "ADDRESS", "send only one copy, to this address, with the values of the first reader")
 OPTION(CLI_SEND_AT, "at", 0, "TIME", "deliver from this time on, like \"2027-03-01 09:00\" (local time) or 2h")
+OPTION(CLI_HOURS, "hours", 0, "FROM-TO", "deliver only in these hours of each day, like 08:00-20:00")
+OPTION(CLI_TIME_ZONE, "time-zone", 0, "NAME",
+       "time zone of the hours, like Europe/Berlin (default: the campaign's so far, or this machine's)")
+OPTION(CLI_ATTACH, "attach", 0, "FILE", "attach this file; can be given several times")
 OPTION(CLI_INJECT_URL, "url", 0, "URL", "injection API of another machine; its token is in $POSTRIDER_SEND_TOKEN")
 OPTION(CLI_NO_WAIT, "no-wait", 0, NULL, "exit once the request is accepted, without waiting for it to finish")
 OPTION(CLI_ONCE, "once", 0, NULL, "run once and exit")

@@ -6,6 +6,8 @@
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/client/output.h"
 #include "deploy/cli/client/wait.h"
+#include "deploy/cli/commands/campaign/attachments.h"
+#include "deploy/cli/commands/campaign/hours.h"
 #include "deploy/cli/commands/campaign/mailing.h"
 
 static const char *const reader_names[CLI_READER_NR] = {"good", "already", "repeated", "invalid", "suppressed"};
@@ -100,6 +102,8 @@ void cli_mailing_print_summary(const struct cli *c, const json_t *summary, struc
     cli_readers_print(json_object_get(summary, "list"), out);
     if (json_is_object(first))
         pr_buf_printf(out, "subject     %s (for %s)\n", pr_tree_text(first, "subject"), pr_tree_text(first, "to"));
+    cli_attachments_print(json_object_get(summary, "attachments"), out);
+    cli_hours_print(json_object_get(summary, "hours"), out);
     if (pr_tree_number(summary, "good") > 0)
         cli_wait_print(json_object_get(summary, "forecast"), out);
 }
@@ -119,6 +123,8 @@ int cli_mailing_check(struct cli_mailing *m, json_t *summary)
         pr_tree_put(summary, reader_names[i], json_integer((json_int_t)m->rows[i]));
     pr_tree_put(summary, "list", cli_readers_summary(&m->readers));
     pr_tree_put(summary, "first", describe_first(m));
+    (void)json_object_set_new(summary, "attachments", cli_attachments_describe(m->letter.attachments));
+    (void)json_object_set(summary, "hours", m->hours);
     if (code == CLI_OK && m->posting.url == NULL && m->rows[CLI_READER_GOOD] > 0)
         pr_tree_put(summary, "forecast", cli_mailing_forecast(m));
     return code == CLI_OK && m->c->output == CLI_TABLE ? cli_show(m->c, summary, NULL, cli_mailing_print_summary)

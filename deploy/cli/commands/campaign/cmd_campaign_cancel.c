@@ -24,7 +24,7 @@ static json_t *make_body(const struct cli *c, const char *action)
     return body;
 }
 
-static void say_name(const json_t *answer, struct pr_buf *out)
+void cli_campaign_say_name(const json_t *answer, struct pr_buf *out)
 {
     pr_buf_str(out, "campaign ");
     cli_clean(pr_slice_str(cli_api_str(answer, "campaign")), out);
@@ -50,7 +50,7 @@ static void say_queued(const json_t *answer, struct pr_buf *out)
 static void print_preview(const struct cli *c, const json_t *answer, struct pr_buf *out)
 {
     (void)c;
-    say_name(answer, out);
+    cli_campaign_say_name(answer, out);
     pr_buf_str(out, cli_api_bool(answer, "changed") ? " has " : " is cancelled already, and has ");
     say_queued(answer, out);
     pr_buf_str(out, cli_api_bool(answer, "submitting") ? " in the queue, and more may follow\n" : " in the queue\n");
@@ -60,7 +60,7 @@ static void print_preview(const struct cli *c, const json_t *answer, struct pr_b
 static void print_cancelled(const struct cli *c, const json_t *answer, struct pr_buf *out)
 {
     (void)c;
-    say_name(answer, out);
+    cli_campaign_say_name(answer, out);
     pr_buf_str(out, cli_api_bool(answer, "changed") ? " cancelled, with " : " was cancelled already; it had ");
     say_queued(answer, out);
     pr_buf_str(out, " in the queue\n");
@@ -160,7 +160,7 @@ int cli_cmd_campaign_cancel(struct cli *c)
 static void print_resumed(const struct cli *c, const json_t *answer, struct pr_buf *out)
 {
     (void)c;
-    say_name(answer, out);
+    cli_campaign_say_name(answer, out);
     if (json_object_get(answer, "remaining") != NULL)
         pr_buf_printf(out, ": the %s's suspension goes on: see postrider suspensions\n",
                       cli_api_str(answer, "remaining"));

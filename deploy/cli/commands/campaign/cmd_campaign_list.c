@@ -1,6 +1,7 @@
 /* campaign list. */
 #include "common/base/scan.h"
 #include "deploy/cli/client/merged_list.h"
+#include "deploy/cli/commands/campaign/hours.h"
 #include "deploy/cli/commands/campaign/states.h"
 
 enum { FETCHED_MAX = 50000 };
@@ -79,7 +80,9 @@ static void sort_rows(const struct cli *c, json_t *rows)
 
 static void note_cell(const json_t *row, struct pr_buf *out)
 {
-    const json_t *stop = json_object_get(row, "suspension");
+    const json_t *stop = json_object_get(row, "suspension"), *hours = json_object_get(row, "hours");
+    size_t begin = out->len;
+    bool closed = hours != NULL && !cli_api_bool(hours, "open") && cli_api_num(row, "recipients") > 0;
     if (stop != NULL && cli_api_str(stop, "by")[0] != '\0') {
         pr_buf_printf(out, "by %s%s%s", cli_api_str(stop, "by"), cli_api_str(stop, "reason")[0] != '\0' ? ": " : "",
                       cli_api_str(stop, "reason"));
@@ -88,6 +91,10 @@ static void note_cell(const json_t *row, struct pr_buf *out)
         cli_as_until(json_object_get(row, "start_ms"), out);
     } else if (cli_api_bool(row, "submitting")) {
         pr_buf_str(out, "more mail may follow");
+    }
+    if (hours != NULL) {
+        pr_buf_printf(out, "%s%s", out->len > begin ? "; " : "", closed ? "waits for its hours, " : "hours ");
+        cli_hours_say(hours, out);
     }
 }
 

@@ -3,12 +3,15 @@
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/client/known_names.h"
 #include "deploy/cli/client/output.h"
+#include "deploy/cli/commands/campaign/hours.h"
 #include "deploy/cli/commands/campaign/mailing.h"
 
 static int send_campaign(struct cli_mailing *m)
 {
     json_t *summary = json_object();
     int code = m->posting.url == NULL ? cli_mailing_check_state(m, summary) : CLI_OK;
+    if (code == CLI_OK && m->posting.url == NULL)
+        code = cli_hours_plan(m->c, &m->api, &m->hours);
     if (code == CLI_OK)
         code = cli_mailing_check(m, summary);
     bool checked = code == CLI_OK;
@@ -20,6 +23,8 @@ static int send_campaign(struct cli_mailing *m)
                                   "parts, add a source or relay, or raise the limit that it would wait for");
     else if (code == CLI_OK && m->rows[CLI_READER_GOOD] > 0 && !cli_has(m->c, CLI_DRY_RUN))
         code = cli_mailing_send(m);
+    else if (code == CLI_OK && m->rows[CLI_READER_KNOWN] > 0 && !cli_has(m->c, CLI_DRY_RUN))
+        code = cli_hours_store(m->c, &m->api);
     pr_tree_put(summary, "queued", json_integer((json_int_t)m->queued));
     if (checked && m->c->output != CLI_TABLE)
         (void)cli_show(m->c, summary, m->c->args[0], cli_mailing_print_summary);
@@ -48,6 +53,8 @@ int cli_cmd_campaign_send(struct cli *c)
     if (!cli_has(c, CLI_FROM) || (!stored && pr_slice_str(c->values[CLI_SUBJECT]).len == 0))
         return cli_fail(CLI_USAGE,
                         "give --from and --subject, like --from 'Shop <news@example.com>' --subject 'Our sale'");
+    if (cli_hours_read_options(c) != CLI_OK)
+        return CLI_USAGE;
     if (cli_has(c, CLI_SEND_AT) && !cli_mailing_parse_time(c->values[CLI_SEND_AT], &m.at))
         return cli_fail(CLI_USAGE,
                         "--at takes a time like \"2027-03-01 09:00\" or 2027-03-01T09:00:00Z, or a delay like 2h");
@@ -81,6 +88,7 @@ int cli_cmd_campaign_send(struct cli *c)
     cli_api_fini(&m.api);
     json_decref(m.domains);
     pr_buf_fini(&m.first_line);
+    json_decref(m.hours);
     pr_buf_fini(&head);
     pr_buf_fini(&socket);
     return code;

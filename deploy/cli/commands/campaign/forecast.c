@@ -41,6 +41,8 @@ json_t *cli_mailing_forecast(const struct cli_mailing *m)
         cli_http_parameter("sender", pr_buf_cstr(&sender), &query);
     cli_http_parameter("tenant", m->c->values[CLI_TENANT], &query);
     cli_http_parameter("campaign", m->c->args[0], &query);
+    cli_http_parameter("hours", m->c->values[CLI_HOURS], &query);
+    cli_http_parameter("time_zone", json_string_value(json_object_get(m->hours, "time_zone")), &query);
     cli_http_parameter("class", m->c->values[CLI_CLASS], &query);
     json_t *answer = cli_wait_get(&m->api, pr_buf_cstr(&query));
     json_decref(largest);

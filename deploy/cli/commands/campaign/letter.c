@@ -3,6 +3,7 @@
 #include "common/base/json.h"
 #include "common/base/scan.h"
 #include "deploy/cli/client/request.h"
+#include "deploy/cli/commands/campaign/attachments.h"
 #include "deploy/cli/commands/campaign/letter_faults.h"
 #include "deploy/cli/commands/campaign/letter_file.h"
 #include "deploy/cli/commands/campaign/mailing.h"
@@ -184,6 +185,19 @@ static int check_formats(const struct cli_letter *l)
     return code;
 }
 
+static int add_attachments(struct cli_letter *l, const struct cli *c)
+{
+    struct cli_part *html = &l->parts[CLI_PART_HTML];
+    int code = CLI_OK;
+    l->attachments = json_array();
+    if (html->origin != NULL && !html->is_stored)
+        code = cli_attachments_embed(l->attachments, html->origin, &html->text);
+    size_t at = 0;
+    for (const char *path; code == CLI_OK && (path = cli_next_value(c, CLI_ATTACH, &at)) != NULL;)
+        code = cli_attachments_add(l->attachments, path);
+    return code;
+}
+
 static int parse(struct cli_letter *l, bool is_known)
 {
     struct hb_error error;
@@ -220,6 +234,8 @@ int cli_letter_open(struct cli_letter *l, const struct cli *c, const struct api 
         code = check_formats(l);
     if (code == CLI_OK)
         code = check_content(l);
+    if (code == CLI_OK)
+        code = add_attachments(l, c);
     return code == CLI_OK ? parse(l, is_known) : code;
 }
 
@@ -228,6 +244,7 @@ void cli_letter_fini(struct cli_letter *l)
     for (size_t i = 0; i < CLI_PART_NR; i++)
         pr_buf_fini(&l->parts[i].text);
     json_decref(l->names);
+    json_decref(l->attachments);
     json_decref(l->compared);
     json_decref(l->open_links);
     pr_arena_fini(&l->arena);
@@ -238,6 +255,11 @@ void cli_letter_write(const struct cli_letter *l, struct pr_buf *out)
     for (size_t i = CLI_PART_HTML; i <= CLI_PART_TEXT; i++)
         if (!l->parts[i].is_stored)
             pr_json(out, J_SLICE_IF(fields[i], pr_buf_slice(&l->parts[i].text)));
+    struct pr_buf list = {0};
+    pr_tree_write(l->attachments, &list);
+    pr_json(out, J_IF(json_array_size(l->attachments) > 0,
+                      J_RAW("attachments", pr_slice_head(pr_buf_slice(&list), list.len - 1))));
+    pr_buf_fini(&list);
 }
 
 bool cli_letter_subject(const struct cli_letter *l, const json_t *values, struct pr_buf *out)

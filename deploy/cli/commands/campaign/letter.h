@@ -24,6 +24,7 @@ struct cli_letter {
     json_t *names;      /* the bits of enum hb_use for each name; NULL if a stored template cannot be read from here */
     json_t *compared;   /* the list of texts that each name is compared with */
     json_t *open_links; /* what comes before each tag that completes a link, by the pointer to that tag */
+    json_t *attachments;
     struct pr_arena arena;
 };
 
@@ -33,7 +34,7 @@ void cli_letter_fini(struct cli_letter *l);
 /* Refuses names that the list lacks. columns: its names, with null for one that is ambiguous. is_flat: its values are
  * never lists or objects. */
 int cli_letter_check_names(const struct cli_letter *l, const json_t *columns, bool is_flat, const char *list);
-/* Adds the bodies that are not stored to the JSON object of a request. */
+/* Adds the attachments, and the bodies that are not stored, to the JSON object of a request. */
 void cli_letter_write(const struct cli_letter *l, struct pr_buf *out);
 /* Appends the subject for a reader with these values. False: it is not known, or does not fit them. */
 bool cli_letter_subject(const struct cli_letter *l, const json_t *values, struct pr_buf *out);

@@ -23,6 +23,7 @@ struct cli_mailing {
     struct cli_readers readers;
     struct cli_posting posting;
     pr_wall at;
+    json_t *hours; /* hours.h */
     FILE *checked; /* a struct cli_checked_line before each line */
     json_t *domains;
     struct pr_buf first_line; /* of the first good reader */

@@ -3,6 +3,7 @@
 #include "common/wire/messages.h"
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/client/request.h"
+#include "deploy/cli/commands/campaign/hours.h"
 #include "deploy/cli/commands/campaign/mailing.h"
 #include "deploy/cli/commands/campaign/states.h"
 
@@ -113,6 +114,7 @@ int cli_mailing_send(struct cli_mailing *m)
     const struct cli *c = m->c;
     if (c->output == CLI_TABLE && cli_interactive() && !cli_has(c, CLI_YES) && !cli_confirm("Send it?"))
         return cli_fail(CLI_REFUSED, "nothing was sent");
+    PR_TRY(cli_hours_store(c, &m->api));
     m->posting.query = "?once=true";
     m->posting.next = next_checked;
     m->posting.settled = cli_mailing_on_sent;

@@ -14,6 +14,8 @@ int cli_cmd_campaign_resume(struct cli *c);
 
 /* The campaigns of that name as a JSON array, or NULL; tenant NULL: of all. Prints nothing. */
 json_t *cli_campaigns_named(const struct api *a, const char *campaign, const char *tenant);
+/* Appends "campaign spring of shop". */
+void cli_campaign_say_name(const json_t *answer, struct pr_buf *out);
 /* Appends a command that is safe to paste, like "postrider campaign resume spring --tenant shop". */
 void cli_campaign_command(const char *verb, const json_t *campaign, struct pr_buf *out);
 
