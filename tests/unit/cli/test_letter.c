@@ -19,13 +19,13 @@ static const char *const harmless[] = {
     "<a href='%7B%7Bunsubscribe_url%7D%7D'>a</a><a href='https://a.example/?to={{unsubscribe_url}}'>b</a>",
     "<a href=\"https://a.example/%C3%BCBER%20{{city}}?{{insert a \"b\"}}\">a</a>",
     "<a href=\"{{#if a}}https://a.example{{else}}https://b.example{{/if}}\">a</a>",
-    "<a href=\"mailto:a@a.example?subject=please%20unsubscribe%20me\">a</a><a href=tel:+4712>b</a><a "
-    "href=myapp://x>c</a>",
+    "<a href=\"mailto:a@a.example?subject=please%20unsubscribe%20me\">a</a>",
+    "<a href=tel:+4712>b</a><a href=myapp://x>c</a>",
     "<a href=\"#top\">a</a><a href=\"#\">b</a><a name=top></a><a\nhref = ' https://a.example '>c</a>",
     "<style>@media (max-width:9px){a[name]{color:red}} v\\:* {behavior:url(#default#VML)}</style>",
     "<style>@font-face{src:url(a.woff)} /* background:url(http://) */</style>",
-    "<link rel=File-List href=\"a_files/filelist.xml\"><img src=\"a_files/b.png\"><img "
-    "src=\"data:image/gif;base64,R0\">",
+    "<link rel=File-List href=\"a_files/filelist.xml\"><img src=\"a_files/b.png\">",
+    "<img src=\"data:image/gif;base64,R0\">",
     "<!-- <a href=\"old.html\">*|FNAME|*</a> -->",
     "{{!-- <a href=old.html> *|FNAME|* --}}{{[First Name]}} {{{city}}} *{{!}}|FNAME|*",
 };

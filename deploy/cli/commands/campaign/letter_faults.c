@@ -56,7 +56,7 @@ static bool is_column(const json_t *columns, struct pr_slice name)
 {
     char plain[100];
     for (size_t i = 0; i < name.len && i < sizeof plain; i++)
-        plain[i] = name.ptr[i] == ' ' ? '_' : pr_lower(name.ptr[i]);
+        plain[i] = (char)(name.ptr[i] == ' ' ? '_' : pr_lower(name.ptr[i]));
     return name.len <= sizeof plain && json_object_getn(columns, plain, name.len) != NULL;
 }
 
