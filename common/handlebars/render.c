@@ -22,7 +22,7 @@ struct rendering {
 struct scope {
     struct hb_value of[HB_THIS + 1];
     const struct scope *outer;   /* where ../ leads */
-    const struct scope *parent;  /* the same, but it skips no #with */
+    const struct scope *parent;  /* the same, but it skips no block */
     const struct hb_node *block; /* that has opened it */
 };
 
@@ -287,6 +287,13 @@ static void write_value(struct rendering *r, const struct hb_node *n, struct hb_
 
 static void render_nodes(struct rendering *r, const struct hb_node *n, const struct scope *s);
 
+/* ../ skips a block that has entered the object that it was in. */
+static const struct scope *outer_of(const struct scope *s, struct hb_value entered)
+{
+    bool same = entered.type >= HB_LIST && entered.type == s->of[HB_THIS].type && entered.json == s->of[HB_THIS].json;
+    return same ? s->outer : s;
+}
+
 static void render_each(struct rendering *r, const struct hb_node *n, const struct scope *s)
 {
     struct hb_value v = evaluate(r, n->args, s);
@@ -299,8 +306,10 @@ static void render_each(struct rendering *r, const struct hb_node *n, const stru
     for (size_t i = 0; i < count && r->rc == 0; i++, it = json_object_iter_next(all, it)) {
         struct hb_value key = it != NULL ? string(pr_slice_str(json_object_iter_key(it))) : number(i);
         struct hb_value item = value_of(it != NULL ? json_object_iter_value(it) : json_array_get(all, i));
-        const struct scope inner = {
-            {s->of[HB_AT_ROOT], number(i), key, boolean(i == 0), boolean(i + 1 == count), item}, s, s, n};
+        const struct scope inner = {{s->of[HB_AT_ROOT], number(i), key, boolean(i == 0), boolean(i + 1 == count), item},
+                                    outer_of(s, item),
+                                    s,
+                                    n};
         if (step(r, n, key.text.len, 0))
             render_nodes(r, n->then, &inner);
     }
@@ -316,8 +325,7 @@ static void render_with(struct rendering *r, const struct hb_node *n, const stru
     bool enters = is_true(v) || v.type == HB_NUMBER;
     inner.parent = s;
     inner.block = n;
-    if (v.type < HB_LIST || v.type != s->of[HB_THIS].type || v.json != s->of[HB_THIS].json)
-        inner.outer = s;
+    inner.outer = outer_of(s, v);
     render_nodes(r, enters ? n->then : n->otherwise, enters ? &inner : s);
 }
 
