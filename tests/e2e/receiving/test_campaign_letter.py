@@ -66,7 +66,7 @@ def test_subject_text_and_stored_template_are_checked_too(campaign, tmp_path):
     text = tmp_path / "letter.txt"
     text.write_text("{{#if membr}}a{{/if}}")
     assert f"{text}: line 1" in refusal(campaign, "--text", text)
-    assert "--subject: line 1" in refusal(campaign, "--subject", "For *|FNAME|*")
+    assert "--subject: line 1" in campaign.cli.run(*campaign.words()[:-1], "For *|FNAME|*").stderr
     campaign.box.api.post("/api/v2/templates", {"tenant": "shop", "label": "news", "html": text.read_text()})
     campaign.letter, campaign.sender = "template:news", SENDER
     assert '"membr" is not a column' in refusal(campaign, "--tenant", "shop")

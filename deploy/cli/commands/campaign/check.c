@@ -28,15 +28,31 @@ void cli_mailing_count_invalid(struct cli_mailing *m, size_t line, const char *w
         cli_note("%s:%zu: %s", m->c->args[1], line, why);
 }
 
+/* Takes the line back if the letter cannot be sent with its values. */
+static bool keep_line(struct cli_mailing *m, size_t start, struct pr_buf *out)
+{
+    struct pr_buf fault = {0};
+    bool fits = cli_letter_fits(&m->letter, pr_slice_from(pr_buf_slice(out), start), &fault);
+    if (!fits) {
+        cli_mailing_count_invalid(m, m->readers.list.rows.line, pr_buf_cstr(&fault));
+        out->len = start;
+    }
+    pr_buf_fini(&fault);
+    return fits;
+}
+
 size_t cli_mailing_next_reader(void *data, struct pr_buf *out)
 {
     struct cli_mailing *m = data;
     const struct cli_rows *l = &m->readers.list.rows;
     const char *test = m->c->values[CLI_TEST];
+    size_t start = out->len;
     enum cli_reader is;
     while ((test == NULL || m->rows[CLI_READER_GOOD] == 0) &&
            (is = cli_readers_next(&m->readers, test, out)) != CLI_READER_NR) {
         cli_mailing_progress(m, "checking", l->text.len - l->rest.len, l->text.len);
+        if (is == CLI_READER_GOOD && !keep_line(m, start, out))
+            continue;
         if (is == CLI_READER_INVALID)
             cli_mailing_count_invalid(m, l->line, l->fault);
         else
