@@ -174,6 +174,9 @@ static int pause_older_queue(struct node *n, uint32_t shards)
     if (clustered(n) || n->config->backup.to != NULL || !sched_stamp_is_older(n->config, n->dir))
         return 0;
     int rc = sched_stale_pause(n->writes, shards, STALE_BY_STAMP, "older than the queue that last ran here", PAUSE_MS);
+    const struct pr_row lost = {ROW_READERS_LOST, .number = pr_clock_now().wall.ms};
+    for (uint32_t i = 0; rc == 0 && i < shards; i++)
+        rc = sched_write_row(n->writes, i, &lost, PAUSE_MS);
     if (rc != 0)
         pr_error(n->log, "queue_not_paused", PR_S("error", pr_strerror(rc)),
                  PR_S("hint", "it is older than the queue that last ran here: use `postrider restore` on a copy of it"));

@@ -6,6 +6,7 @@
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_parts.h"
+#include "scheduler/shard/stale/pause.h"
 #include "scheduler/shard/tenure.h"
 #include "scheduler/shard/writes.h"
 #include "scheduler/storage/queue/campaigns/campaign_rows.h"
@@ -105,6 +106,19 @@ static bool began_before_loss(struct shard *s, const struct readers *own)
            (shared.is.first_ms != 0 && shared.is.first_ms <= lost_ms);
 }
 
+/* Until the operator has dealt with an older queue, even a campaign that looks new may have been sent. */
+static bool is_out_of_date(struct shard *s)
+{
+    struct pr_row fence = {.kind = ROW_FENCE};
+    struct shard_zero z;
+    if (s->config->backup.to == NULL)
+        return sched_stale_cause_in(s->stage) == STALE_BY_STAMP;
+    if (s->o.replicas == NULL || !sched_shard_zero_enter(s, &z))
+        return false;
+    (void)!pr_row_read(z.stage, &fence, &s->turn);
+    return sched_shard_zero_leave(s, &z) && fence.fence.cause != 0;
+}
+
 /* Copies could wait for longer than 0.6.0 remembered their readers. */
 static bool has_outlasted_old_rows(struct shard *s, struct pr_slice name)
 {
@@ -126,7 +140,7 @@ bool sched_shard_readers_asked(struct shard *s, const struct wire_enqueue_item *
     renew(s, &q->own, HOUR_MS);
     if (q->found_old)
         renew(s, &q->old, HOUR_MS);
-    return began_before_loss(s, &q->own) || has_outlasted_old_rows(s, name_of(s, it));
+    return is_out_of_date(s) || began_before_loss(s, &q->own) || has_outlasted_old_rows(s, name_of(s, it));
 }
 
 /* ---- the sweep ---- */

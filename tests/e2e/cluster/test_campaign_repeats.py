@@ -5,7 +5,9 @@ import itertools
 import json
 import os
 import random
+import shutil
 import signal
+import subprocess
 import time
 from collections import Counter
 
@@ -111,6 +113,24 @@ def test_a_run_that_finds_everybody_served_says_when(box):
     pass_hours(box, 20 * 24)
     again = campaign.run()
     assert again.returncode == 0 and f"at {day} " in again.stderr and "needs a new name" in again.stderr
+
+
+def test_an_older_copy_of_the_queue_does_not_guess(box):
+    campaign, data = Campaign(box.start(), "copied"), box.config["data_dir"]
+    campaign.save(campaign.people(10))
+    campaign.send()
+    box.queue_empty()
+    box.stop()
+    subprocess.run(["cp", "-a", data, f"{data}.copy"], check=True)
+    box.start()
+    campaign.save(campaign.people(20))
+    campaign.send()
+    box.stop()
+    shutil.rmtree(data)
+    os.rename(f"{data}.copy", data)
+    box.start()
+    campaign.cli.ok("dest", "resume", "*")
+    assert campaign.send(code=4) == {"already": 10, "good": 10}
 
 
 def pass_days(box, days):

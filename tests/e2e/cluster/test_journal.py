@@ -108,12 +108,13 @@ def test_a_reverted_machine_knows_the_readers_of_a_campaign_or_refuses(box, how)
     os.rename(f"{data}.snapshot", data)
     box.start()
     wait_until(lambda: "node_fenced" in str(box.api.get("/api/v1/status")["problems"]), 60, "the fence")
+    wait_until(lambda: campaign.run("--dry-run").returncode == 4, 60, "the refusal before the repair")
     campaign.cli.ok("backup", *{"repair": ["repair"], "claim": ["now", "--claim"]}[how])
     campaign.save(people)
     if how == "repair":
         assert campaign.send() == {"already": 20, "good": 10, "queued": 10}
         return
-    wait_until(lambda: campaign.run("--dry-run").returncode == 4, 60, "the refusal")
+    wait_until(lambda: "node_fenced" not in str(box.api.get("/api/v1/status")["problems"]), 60, "the claim")
     assert "--allow-duplicates" in campaign.run().stderr and not box.messages()
     assert campaign.send("--allow-duplicates") == {"already": 10, "good": 20, "queued": 20}
     campaign.name = "summer"
@@ -124,6 +125,7 @@ def test_a_reverted_machine_knows_the_readers_of_a_campaign_or_refuses(box, how)
 def test_readers_go_with_their_tenant_and_come_back_with_it(box):
     to, campaign, customers = start_with_backups(box), Campaign(box, "spring"), Customers(box.api)
     customers.add_tenant("shop")
+    customers.verified_domain("shop", "src.example", box.dns)
     people = campaign.people(12)
     campaign.cli.ok("backup", "now")
     campaign.save(people)

@@ -59,7 +59,8 @@ int cli_mailing_judge_earlier(const struct cli_mailing *m)
     if (m->uncertain > 0 && !cli_has(m->c, CLI_ALLOW_DUPLICATES))
         return cli_fail(CLI_REFUSED,
                         "nothing was sent, because the queue cannot tell whether %zu of these readers already have the "
-                        "campaign %s: it lost records in a restore or recovery, or before an upgrade. Send to new "
+                        "campaign %s: it has lost records, as after a restore without the journal. If `postrider "
+                        "status` says that the queue is out of date, repair it. Otherwise send to new "
                         "readers under a new name, or add --allow-duplicates",
                         m->uncertain, name);
     if (m->rows[CLI_READER_GOOD] > 0 || m->latest_ms == 0)
