@@ -148,9 +148,9 @@ def test_all_shards_remember_for_90_days_after_the_last_run_or_mail(box):
     box.start(config={"queue": {"shards": 3}})
     over, repeated, held = campaigns = [Campaign(box, name) for name in ("over", "repeated", "held")]
     for campaign in campaigns:
-        campaign.save(campaign.people(20))
+        campaign.save(campaign.people(900 if campaign is over else 20))  # so many are removed as a range
         campaign.send()
-    box.queue_empty()
+    box.queue_empty(120)
     held.save(held.people(21))
     held.send("--at", "1d")
     held.cli.ok("msg", "hold", box.messages()[0]["id"])
@@ -159,7 +159,7 @@ def test_all_shards_remember_for_90_days_after_the_last_run_or_mail(box):
     assert repeated.send() == {"already": 1}
     pass_days(box, 3)
     repeated.save(repeated.people(20))
-    assert [campaign.send() for campaign in campaigns] == [{"good": 20, "queued": 20}, {"already": 20}, {"already": 21}]
+    assert [campaign.send() for campaign in campaigns] == [{"good": 900, "queued": 900}, {"already": 20}, {"already": 21}]
 
 
 @pytest.mark.skipif(not OLD, reason="POSTRIDER_OLD_BIN names no earlier version")
@@ -215,4 +215,9 @@ def test_readers_are_remembered_after_their_keys_have_moved():
         wait_until(lambda: 0 not in map(shard_of, ids_of(api, people, next(keys))), 90, "keys leave shard 0", poll=1)
         clock.advance(10)  # retire_after shortens the move
         assert ids_of(api, people, "first") == first
+        assert campaign.send() == {"already": 24}
+        c.queue_empty()
+        c.stop()
+        clock.set(time.time() + 20 * 86400)
+        c.start()
         assert campaign.send() == {"already": 24}
