@@ -52,6 +52,7 @@ static const struct {
     {"<p>{City}}</p>", "{City}"},
     {"<a href='https://a.example/%7B%7Bcity%7D%7D'>", "%7B%7Bcity%7D%7D"},
     {"<a href='http://{{ unsubscribe_url }}'>", "http://{{ unsubscribe_url }}"},
+    {"<a href='{{unsubscribe_url}}/'>", "='{{unsubscribe_url}}/"},
     {"<a href='#'><b>Unsubscribe</b></a>", "#"},
     {"<a href=www.a.example>", "www.a.example"},
     {"<A HREF=\"C:\\a.pdf\">", "C:\\a.pdf"},
@@ -122,9 +123,11 @@ static void test_formats(void **state)
                                          "<?xml?><w:wordDocument>",
                                          "From: a\nSubject: b\n c\nMIME-Version: 1.0\n\nd",
                                          "<!doctype HTML>a",
+                                         "<p>a</p>",
                                          "<a href=3D\"https://a=\r\n.example\">"};
     static const char *const texts[] = {"To: all\nFrom: me\nSubject: tea\n\nContent-Type: no", "PKW for sale",
-                                        "Hello\nReceived: your order", "Received: your order of 3 May\n\nThank you"};
+                                        "<p@a.example> wrote:", "Hello\nReceived: your order",
+                                        "Received: your order of 3 May\n\nThank you"};
     (void)state;
     for (size_t i = 0; i < PR_ARRAY_LEN(others); i++)
         assert_non_null(cli_letter_other_format(pr_slice_str(others[i]), false));

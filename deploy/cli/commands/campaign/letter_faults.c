@@ -45,6 +45,8 @@ static const struct tag {
      "is a tag whose braces an editor has encoded. Write {{ and }} in the source"},
     {"\\b(?:https?|mailto):[^\\s\"'<>={]{0,200}?(?:\\{|%7B){2,3}(?:\\s|%20)*+unsubscribe_url(?:\\s|%20)*+(?:\\}|%7D)*+",
      "leads nowhere: {{unsubscribe_url}} is a whole address, so remove what comes before it"},
+    {"=[\"']\\{{2,3}\\s*unsubscribe_url\\s*\\}{2,3}[/&]",
+     "leads nowhere: {{unsubscribe_url}} is a whole address, so remove what comes after it"},
 };
 
 static const struct tag brackets = {

@@ -60,7 +60,12 @@ static const char *format_of_bytes(struct pr_slice content)
     return is_saved_message(content) ? "a saved message or web archive" : NULL;
 }
 
-static bool is_whole_page(struct pr_slice text) { return starts(text, "<!DOCTYPE html") || starts(text, "<html"); }
+static bool begins_as_html(struct pr_slice text)
+{
+    struct pr_slice rest = text, element = pr_take_word(&rest, "<> \t\r\n");
+    return starts(text, "<") &&
+           pr_has_iword(PR_SLICE_LIT("!DOCTYPE html head meta style body table div p h1 h2"), element);
+}
 
 const char *cli_letter_other_format(struct pr_slice content, bool as_html)
 {
@@ -77,7 +82,7 @@ const char *cli_letter_other_format(struct pr_slice content, bool as_html)
         return "the source of a message, in quoted-printable";
     if (find(opening, "Cocoa HTML Writer").len > 0 && find(text, "&lt;/").len > 0)
         return "a page that shows HTML source, which TextEdit saves unless it is in plain-text mode";
-    return !as_html && is_whole_page(text) ? "HTML, but would be sent as plain text" : NULL;
+    return !as_html && begins_as_html(text) ? "HTML, but would be sent as plain text" : NULL;
 }
 
 static const char *format_of_name(const char *path)
