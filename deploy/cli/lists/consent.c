@@ -16,18 +16,23 @@ static bool has_stem(const struct cli_word *name, const char *stems)
 }
 
 /* The words of "optedOutAt" are separated too. */
+static struct pr_slice take_word(struct pr_slice *name)
+{
+    while (name->len > 0 && !pr_is_alpha(name->ptr[0]))
+        *name = pr_slice_from(*name, 1);
+    const char *c = name->ptr;
+    size_t n = name->len > 0;
+    while (n < name->len && pr_is_alpha(c[n]) && (pr_lower(c[n]) == c[n] || pr_lower(c[n - 1]) != c[n - 1]))
+        n++;
+    *name = pr_slice_from(*name, n);
+    return pr_slice(c, n);
+}
+
 static bool has_word(struct pr_slice name, const char *words)
 {
-    for (size_t start = 0, i = 0; i < name.len; i++) {
-        const char *c = name.ptr + i;
-        if (!pr_is_alpha(*c)) {
-            start = i + 1;
-        } else if (i + 1 == name.len || !pr_is_alpha(c[1]) || (pr_lower(c[0]) == c[0] && pr_lower(c[1]) != c[1])) {
-            if (pr_has_iword(pr_slice_str(words), pr_slice(name.ptr + start, i + 1 - start)))
-                return true;
-            start = i + 1;
-        }
-    }
+    for (struct pr_slice word; (word = take_word(&name)).len > 0;)
+        if (pr_has_iword(pr_slice_str(words), word))
+            return true;
     return false;
 }
 
@@ -37,24 +42,46 @@ bool cli_consent_is_about_bounces(struct pr_slice name)
     return has_stem(&word, "bounce cleantime cleaned undeliverable invalidemail emailinvalid bademail");
 }
 
-static bool names_refusal(struct pr_slice name, const struct cli_word *word)
-{
-    return cli_consent_is_about_bounces(name) ||
-           has_stem(word, "unsub optout optedout donotmail donotemail donotsend donotcontact dontmail dontemail "
-                          "dontsend dontcontact blacklist blocklist denylist suppress complain spam deleted withdraw "
-                          "revoked abgemeldet abmeld ausgetragen widerspr werbesperre désinscri desinscri désabonn "
-                          "desabonn afgemeld uitgeschreven disiscri descadastr wypis отпис") ||
-           cli_word_in(word, " dnc noemail nomail noemails nocontact inactive disabled blocked banned archived left "
-                             "removed excluded exclude gesperrt baja ");
-}
-
 static bool names_consent(const struct cli_word *word)
 {
     return has_stem(word, "subscribed consent optin optedin marketing newsletter mailinglist permission mailable gdpr "
                           "emailsubscription oktoemail oktomail oktocontact canemail cancontact contactable sendemail "
-                          "allowemail allowmail emailallowed receiveemail receivesemail wantsemail acceptsemail "
-                          "einwillig zustimm werbung abonniert nieuwsbrief toestemming consenso zgoda рассылк") ||
+                          "allowemail allowmail emailallowed receiveemail wantsemail acceptsemail einwillig zustimm "
+                          "werbung abonniert nieuwsbrief toestemming consenso zgoda рассылк") ||
            cli_word_in(word, " subscribe active isactive enabled aktiv ");
+}
+
+static bool names_refusal(struct pr_slice name, const struct cli_word *word)
+{
+    return cli_consent_is_about_bounces(name) ||
+           has_stem(word,
+                    "unsub optout optedout donotmail donotemail donotsend donotcontact dontmail dontemail "
+                    "dontsend dontcontact blacklist blocklist denylist suppress complain asspam spamreport "
+                    "deleted withdraw revoked abgemeldet abmeld abbestell ausgetragen widerspr werbesperre "
+                    "désinscri desinscri désabonn desabonn afgemeld uitgeschreven disiscri descadastr wypis отпис") ||
+           cli_word_in(word, " dnc noemail nomail noemails nocontact inactive disabled blocked banned archived left "
+                             "removed remove excluded exclude stop spam deceased gesperrt baja ") ||
+           ((names_consent(word) || has_stem(word, "mail")) &&
+            has_word(name, "disabled blocked exclude excluded stop cancelled canceled refused declined denied"));
+}
+
+/* With any other word, as in "Newsletter paused", yes might mean no. */
+static bool is_plainly_consent(struct pr_slice name)
+{
+    static const char words[] =
+        "subscribed subscribe subscription consent consented optin opt opted in marketing newsletter newsletters "
+        "mailing "
+        "list permission mailable emailable gdpr contactable active enabled email emails e mail ok to can contact send "
+        "allow allowed receive wants accepts accept buyer is has for given double signup sign up status state yes no y "
+        "n "
+        "acceptsmarketing emailconsent emailoptin einwilligung zustimmung werbung abonniert aktiv nieuwsbrief "
+        "toestemming consenso zgoda";
+    if (!pr_is_ascii(name))
+        return false;
+    for (struct pr_slice word; (word = take_word(&name)).len > 0;)
+        if (!pr_has_iword(PR_SLICE_LIT(words), word))
+            return false;
+    return true;
 }
 
 static bool names_status(const struct cli_word *word)
@@ -63,30 +90,48 @@ static bool names_status(const struct cli_word *word)
            cli_word_in(word, " status statut stato estado memberstatus userstatus статус ");
 }
 
+static enum cli_consent kind_of_refusal(struct pr_slice name, const struct cli_word *word, bool is_dated)
+{
+    if ((has_word(name, "not never") && !has_stem(word, "donot")) || has_word(name, "subscribed subscribe optin") ||
+        has_stem(word, "optin optedin"))
+        return CLI_CONSENT_UNSURE;
+    return is_dated || has_word(name, "type") ? CLI_CONSENT_REFUSED_AT : CLI_CONSENT_REFUSED;
+}
+
+static enum cli_consent kind_of_consent(struct pr_slice name)
+{
+    struct pr_slice rest = name;
+    bool is_negated = pr_has_iword(PR_SLICE_LIT("no not non never kein keine"), take_word(&rest));
+    if (!is_plainly_consent(is_negated ? rest : name))
+        return CLI_CONSENT_UNSURE;
+    return is_negated ? CLI_CONSENT_REFUSED : CLI_CONSENT_GIVEN;
+}
+
 enum cli_consent cli_consent_named(struct pr_slice name)
 {
     struct cli_word word = cli_cell_word(name);
-    bool refusal = names_refusal(name, &word), negated = has_word(name, "no not non never kein keine");
-    bool dated = has_word(name, "at on am date datum time timestamp since reason");
+    bool is_dated = has_word(name, "at on am date datum time timestamp since reason");
     if (!has_stem(&word, "mail") && has_word(name, "sms whatsapp phone mobile call calls fax push postal tracking"))
         return CLI_CONSENT_IGNORED;
     if (has_word(name, "url link token id hash key code title score rate soft ip source method"))
         return CLI_CONSENT_UNNAMED;
-    if (refusal && negated && !has_stem(&word, "donot noemail nomail nocontact"))
-        return CLI_CONSENT_GIVEN;
-    if (refusal)
-        return dated || has_word(name, "type") ? CLI_CONSENT_REFUSED_AT : CLI_CONSENT_REFUSED;
-    if (has_word(name, "name type level plan tier count frequency language") ||
+    if (names_refusal(name, &word))
+        return kind_of_refusal(name, &word, is_dated);
+    if (has_word(name, "name type level plan tier count language region channel campaign segment owner opened opens "
+                       "clicked clicks replied sent delivered received") ||
         cli_word_in(&word, " optintime confirmtime ")) /* Mailchimp leaves these two empty for many readers */
         return CLI_CONSENT_UNNAMED;
-    if (dated && has_stem(&word, "consent optin optedin confirm einwillig"))
+    if (is_dated && has_stem(&word, "consent optin optedin confirm einwillig"))
         return CLI_CONSENT_GIVEN_AT;
-    if (!dated && names_status(&word))
+    if (!is_dated && names_status(&word))
         return CLI_CONSENT_STATUS;
-    if (!dated && names_consent(&word))
-        return negated ? CLI_CONSENT_REFUSED : CLI_CONSENT_GIVEN;
-    if (has_stem(&word, "subscri abonn confirm verified agree accept promo offers") ||
-        cli_word_in(&word, " email mail mailing mailings "))
+    if (!is_dated && names_consent(&word))
+        return kind_of_consent(name);
+    if (has_stem(&word,
+                 "subscri abonn confirm verified agree accept promo offers consent newsletter marketing cancel") ||
+        has_word(name, "email emails mail mails mailings send receive contact contacted news updates informed "
+                       "communications") ||
+        cli_word_in(&word, " mailing "))
         return CLI_CONSENT_DOUBTFUL;
     return cli_word_in(&word, " state ") ? CLI_CONSENT_STATE : CLI_CONSENT_UNNAMED;
 }
@@ -96,10 +141,11 @@ enum cli_consent cli_consent_named(struct pr_slice name)
 /* The words that mean the same in a column of any name. */
 static enum cli_says read_plain_word(const struct cli_word *word)
 {
-    if (cli_word_in(word, " unsubscribed unsubscribe unsubscribes unsub unsubbed optedout optout donotemail donotmail "
-                          "donotcontact donotsend blocklisted blacklisted suppressed bounced bounces hardbounce "
-                          "hardbounced complained complaints spamcomplaint abgemeldet désinscrit désabonné "
-                          "uitgeschreven afgemeld wypisany "))
+    if (cli_word_in(word,
+                    " unsubscribed unsubscribe unsubscribes unsub unsubbed optedout optout donotemail donotmail "
+                    "donotcontact donotsend blocklisted blacklisted suppressed bounced bounces hardbounce "
+                    "hardbounced complained complaints spamcomplaint markedasspam abgemeldet désinscrit désabonné "
+                    "uitgeschreven afgemeld wypisany "))
         return CLI_SAYS_LEFT;
     if (cli_word_in(word, " notsubscribed nonsubscribed neversubscribed notoptedin noconsent "))
         return CLI_SAYS_NO_MAIL;
@@ -123,7 +169,7 @@ static enum cli_says read_tags(struct pr_slice cell)
 static enum cli_says read_status(struct pr_slice cell)
 {
     struct cli_word word = cli_cell_word(cell);
-    enum cli_says says = read_plain_word(&word);
+    enum cli_says says = read_tags(cell);
     if (says != CLI_SAYS_NOTHING)
         return says;
     if (cli_column_cause(cell) != MAIL_CAUSE_NR)
@@ -134,7 +180,7 @@ static enum cli_says read_status(struct pr_slice cell)
         return CLI_SAYS_NO_MAIL;
     if (cli_word_in(&word,
                     " subscribe subscriber active enabled confirmed verified valid ok granted accepted free paid "
-                    "comped marketingcontact aktiv angemeldet actif activo "))
+                    "comped member customer lead new trial marketingcontact aktiv angemeldet actif activo "))
         return CLI_SAYS_STAYS;
     return CLI_SAYS_UNCLEAR;
 }
@@ -157,28 +203,49 @@ static enum cli_says read_refusal(struct pr_slice cell, bool is_detail)
     return says != CLI_SAYS_NOTHING ? says : is_detail ? CLI_SAYS_LEFT : CLI_SAYS_UNCLEAR;
 }
 
-enum cli_says cli_consent_read(enum cli_consent column, struct pr_slice cell)
+/* Only "yes" is safe: it lets the mail go, as it would without the column. */
+static enum cli_says read_doubtful(struct pr_slice cell)
 {
-    if (column == CLI_CONSENT_UNNAMED || column == CLI_CONSENT_IGNORED)
-        return column == CLI_CONSENT_UNNAMED ? read_tags(cell) : CLI_SAYS_NOTHING;
-    if (cli_cell_is_blank(cell) && column == CLI_CONSENT_GIVEN_AT)
-        return CLI_SAYS_UNCLEAR;
-    if (cli_cell_is_blank(cell))
-        return column == CLI_CONSENT_GIVEN ? CLI_SAYS_NO_MAIL : CLI_SAYS_NOTHING;
-    if (column == CLI_CONSENT_GIVEN_AT)
-        return CLI_SAYS_STAYS;
-    if (cli_cell_is_error(cell) && column >= CLI_CONSENT_GIVEN)
-        return CLI_SAYS_UNCLEAR;
-    if (column >= CLI_CONSENT_REFUSED)
-        return read_refusal(cell, column == CLI_CONSENT_REFUSED_AT);
     enum cli_answer answer = cli_cell_answer(cell);
     enum cli_says says = read_status(cell);
-    if (column == CLI_CONSENT_STATE)
-        return says == CLI_SAYS_UNCLEAR || pr_slice_ieq_str(cell, "OK") ? CLI_SAYS_NOTHING : says; /* Oklahoma */
-    if (column == CLI_CONSENT_DOUBTFUL && says != CLI_SAYS_LEFT)
-        return answer == CLI_ANSWER_NO || says == CLI_SAYS_NO_MAIL ? CLI_SAYS_UNCLEAR : CLI_SAYS_NOTHING;
-    /* Each program has its own codes for a status. */
-    if (answer != CLI_ANSWER_NONE && (column == CLI_CONSENT_GIVEN || cell.len > 1))
+    if (answer == CLI_ANSWER_NO || says == CLI_SAYS_NO_MAIL)
+        return CLI_SAYS_UNCLEAR;
+    return answer == CLI_ANSWER_YES ? CLI_SAYS_STAYS : says == CLI_SAYS_UNCLEAR ? CLI_SAYS_NOTHING : says;
+}
+
+/* Each program has its own codes for a status, so 1 and Y are no answers there. */
+static enum cli_says read_given(struct pr_slice cell, bool is_status)
+{
+    enum cli_answer answer = cli_cell_answer(cell);
+    if (answer != CLI_ANSWER_NONE && (!is_status || cell.len > 1))
         return answer == CLI_ANSWER_YES ? CLI_SAYS_STAYS : CLI_SAYS_NO_MAIL;
-    return says == CLI_SAYS_UNCLEAR && column == CLI_CONSENT_GIVEN && is_date(cell) ? CLI_SAYS_STAYS : says;
+    enum cli_says says = read_status(cell);
+    return says == CLI_SAYS_UNCLEAR && !is_status && is_date(cell) ? CLI_SAYS_STAYS : says;
+}
+
+enum cli_says cli_consent_read(enum cli_consent column, struct pr_slice cell)
+{
+    static const enum cli_says of_blank[CLI_CONSENT_NR] = {
+        [CLI_CONSENT_DOUBTFUL] = CLI_SAYS_UNCLEAR,
+        [CLI_CONSENT_UNSURE] = CLI_SAYS_UNCLEAR,
+        [CLI_CONSENT_GIVEN_AT] = CLI_SAYS_UNCLEAR,
+        [CLI_CONSENT_GIVEN] = CLI_SAYS_NO_MAIL,
+    };
+    if (column == CLI_CONSENT_UNNAMED || column == CLI_CONSENT_IGNORED)
+        return column == CLI_CONSENT_UNNAMED ? read_tags(cell) : CLI_SAYS_NOTHING;
+    if (cli_cell_is_blank(cell))
+        return of_blank[column];
+    if (column == CLI_CONSENT_STATE) /* OK is Oklahoma */
+        return cell.len <= 2 || read_status(cell) == CLI_SAYS_UNCLEAR ? CLI_SAYS_NOTHING : read_status(cell);
+    if (column == CLI_CONSENT_DOUBTFUL)
+        return read_doubtful(cell);
+    if (cli_cell_is_error(cell))
+        return CLI_SAYS_UNCLEAR;
+    if (column == CLI_CONSENT_UNSURE)
+        return read_tags(cell) == CLI_SAYS_NOTHING ? CLI_SAYS_UNCLEAR : read_tags(cell);
+    if (column == CLI_CONSENT_GIVEN_AT)
+        return cli_cell_answer(cell) == CLI_ANSWER_NO ? CLI_SAYS_UNCLEAR : CLI_SAYS_STAYS;
+    if (column >= CLI_CONSENT_REFUSED)
+        return read_refusal(cell, column == CLI_CONSENT_REFUSED_AT);
+    return read_given(cell, column == CLI_CONSENT_STATUS);
 }

@@ -11,11 +11,13 @@ enum cli_consent {
     CLI_CONSENT_IGNORED,  /* like "SMS Opt Out" */
     CLI_CONSENT_STATE,    /* a status or a part of a country */
     CLI_CONSENT_DOUBTFUL, /* like "Confirmed", which may be about anything */
+    CLI_CONSENT_UNSURE,   /* like "Newsletter paused": it is about consent, but yes may mean either */
     CLI_CONSENT_GIVEN_AT,
     CLI_CONSENT_GIVEN,
     CLI_CONSENT_STATUS,
     CLI_CONSENT_REFUSED,
     CLI_CONSENT_REFUSED_AT, /* the time or the reason */
+    CLI_CONSENT_NR
 };
 
 enum cli_says {

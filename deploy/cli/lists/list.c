@@ -162,7 +162,8 @@ static void look_for_swallowed_rows(struct cli_list *l, size_t column)
 static void survey_cell(struct cli_list_column *column, struct pr_slice cell, size_t row)
 {
     struct pr_slice address = cli_cell_address(cell);
-    column->filled += !cli_cell_is_blank(cell);
+    bool is_filled = !cli_cell_is_blank(cell);
+    column->filled += is_filled;
     column->addresses += address.len > 0;
     column->has_bad_bytes = column->has_bad_bytes || !pr_utf8_valid(cell);
     if (address.len > 0) {
@@ -170,9 +171,9 @@ static void survey_cell(struct cli_list_column *column, struct pr_slice cell, si
         for (size_t i = 0; i < address.len; i++)
             hash = hash * 31 + (unsigned char)pr_lower(address.ptr[i]);
         column->address_hash += pr_hash_u64(hash);
-    } else if (column->consent <= CLI_CONSENT_DOUBTFUL) {
+    } else if (is_filled && column->consent <= CLI_CONSENT_DOUBTFUL) {
         enum cli_says says = cli_consent_read(column->consent, cell);
-        column->worded += says != CLI_SAYS_NOTHING && says != CLI_SAYS_UNCLEAR;
+        column->in_favour += says == CLI_SAYS_STAYS;
         column->against += says >= CLI_SAYS_UNCLEAR;
     }
 }
@@ -203,9 +204,14 @@ static enum cli_consent consent_by_cells(const struct cli_list_column *column, b
         return CLI_CONSENT_IGNORED;
     if (column->consent > CLI_CONSENT_DOUBTFUL)
         return column->consent;
-    if (column->worded > column->filled / 2)
-        return CLI_CONSENT_STATUS;
-    return column->against > 0 ? column->consent : CLI_CONSENT_IGNORED;
+    bool is_worded = column->in_favour + column->against > column->filled / 2;
+    if (column->consent == CLI_CONSENT_DOUBTFUL && is_worded)
+        return CLI_CONSENT_DOUBTFUL;
+    if (is_worded)
+        return column->in_favour > 0 ? CLI_CONSENT_STATUS : column->consent;
+    if (column->against == 0)
+        return CLI_CONSENT_IGNORED;
+    return column->consent == CLI_CONSENT_STATE ? CLI_CONSENT_STATE : CLI_CONSENT_UNNAMED;
 }
 
 static int decide_consent(struct cli_list *l, const struct cli *c)
@@ -223,6 +229,7 @@ static int decide_consent(struct cli_list *l, const struct cli *c)
         if (cli_list_find(l, CLI_IGNORE_COLUMN, pr_slice_str(name), &column) != CLI_OK)
             return CLI_USAGE;
         l->columns[column].consent = CLI_CONSENT_IGNORED;
+        l->columns[column].holds = CLI_HOLDS_UNKNOWN;
     }
     return CLI_OK;
 }

@@ -17,10 +17,10 @@ enum cli_list_use { CLI_LIST_TO_MAIL, CLI_LIST_TO_SUPPRESS };
 struct cli_list_column {
     enum cli_holds holds;
     enum cli_consent consent;
-    size_t filled, addresses; /* cells */
-    size_t worded, against;   /* cells with a word like "subscribed" or "bounced", and those that forbid mail */
-    uint64_t address_hash;    /* of all its addresses with their rows */
-    size_t swallowed_line;    /* begins a quoted cell, one of whose lines has an address in this column; 0: none */
+    size_t filled, addresses;  /* cells */
+    size_t in_favour, against; /* cells with a word like "subscribed", and like "bounced" */
+    uint64_t address_hash;     /* of all its addresses with their rows */
+    size_t swallowed_line;     /* begins a quoted cell, one of whose lines has an address in this column; 0: none */
     bool has_bad_bytes;
 };
 

@@ -245,7 +245,7 @@ static const char *write_date(const struct cli_reading *r, struct pr_slice cell,
     else if (cli_cell_date(cell, r->form == CLI_FORM_DAY_FIRST, &date))
         write_cell(cell, J_STR(HB_CELL_VALUE, date.text), PR_SLICE_LIT(""), out);
     else
-        return "not a date like 2027-03-01, with a year of four digits";
+        return "not a date like 2027-03-01, with a year of four digits: change the format of the column";
     return NULL;
 }
 
@@ -268,6 +268,8 @@ const char *cli_reading_write(const struct cli_reading *r, struct pr_slice cell,
     bool is_read = cell.len > 0 && cli_reading_is_needed(r), is_yes_no = r->form == CLI_FORM_YES_NO;
     if (cli_cell_is_error(cell) && (r->uses & JUDGED) != 0)
         return "an error of the spreadsheet";
+    if (pr_slice_find(cell, '\0') != SIZE_MAX)
+        return "followed by a null character";
     if (is_read && r->form >= CLI_FORM_POINT && cli_cell_is_blank(cell))
         write_cell(cell, J_STR(HB_CELL_VALUE, ""), PR_SLICE_LIT(""), out);
     else if (is_read && r->form >= CLI_FORM_POINT)

@@ -191,7 +191,8 @@ static void take_record(struct cli_rows *r, struct pr_slice line, struct pr_slic
 {
     size_t columns = json_array_size(r->names);
     struct pr_slice rest = r->rest, text = pr_text_trim(line);
-    bool is_alone = r->single_lines || cli_layout_is_remark(text);
+    struct pr_slice others, first = pr_slice_cut(text, r->layout.separator, &others);
+    bool is_alone = r->single_lines || (cli_layout_is_remark(text) && !is_code(first)); /* a comment opens no quote */
     bool sound = cli_csv_next(is_alone ? &line : &rest, r->layout.separator, &r->record);
     /* A stray quote has met the opening one of a later cell. */
     if (r->record.lines > 1 && columns > 1 && r->record.n > columns)

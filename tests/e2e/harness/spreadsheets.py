@@ -37,6 +37,10 @@ CONSENT = [
     ("EMAIL_BLACKLISTED", ["No"], ["Yes"]),
     ("unsubscribed_at", ["", "NULL"], ["2026-05-01 10:00:00"]),
     ("UNSUB_TIME", [""], ["2026-05-01"]),
+    ("Unsubscribed (yes/no)", ["no"], ["yes"]),
+    ("Newsletter (Y/N)", ["Y"], ["N"]),
+    ("Exclude from marketing", ["no"], ["yes"]),
+    ("email_disabled", ["false"], ["true"]),
     ("No newsletter", [""], ["x"]),
     ("Tags", ["vip", "", "new, vip"], ["vip, unsubscribed"]),
 ]
@@ -45,6 +49,7 @@ BYSTANDERS = [
     ("Order Status", ["paid", "pending", "cancelled"]),
     ("State", ["NE", "OK", "Ohio"]),
     ("Mailing Country", ["NO", "DE"]),
+    ("Marketing emails opened", ["0", "1", "7"]),
     ("Email Type", ["html", "text"]),
     ("Unsubscribe URL", ["https://shop.example/u/1"]),
     ("OPTIN_TIME", ["", "2026-01-01 10:00:00"]),

@@ -85,6 +85,16 @@ static json_t *describe_first(const struct cli_mailing *m)
     return first != NULL ? first : json_null();
 }
 
+/* All entries of a JSON array have the number of its first line, so the address must tell them apart. */
+static void count_refused(struct cli_mailing *m, size_t number, struct pr_slice line, const char *why)
+{
+    json_t *row = m->readers.list.rows.layout.form == CLI_LIST_JSON ? pr_tree_parse(line) : NULL;
+    char *text = pr_strdup_printf("%s%s%s", pr_tree_text(row, "to"), row != NULL ? ": " : "", why);
+    cli_mailing_count_invalid(m, number, text);
+    pr_free(text);
+    json_decref(row);
+}
+
 /* Suppressed readers are posted too, so that a search for one finds why there was no mail. */
 static int on_checked(void *data, size_t number, struct pr_slice line, const json_t *result)
 {
@@ -96,7 +106,7 @@ static int on_checked(void *data, size_t number, struct pr_slice line, const jso
     if (pr_tree_flag(result, "repeated")) {
         m->rows[CLI_READER_KNOWN]++;
     } else if (error[0] != '\0' && !suppressed) {
-        cli_mailing_count_invalid(m, number, pr_tree_text(result, "message"));
+        count_refused(m, number, line, pr_tree_text(result, "message"));
     } else {
         m->rows[suppressed ? CLI_READER_SUPPRESSED : CLI_READER_GOOD]++;
         if (!suppressed)

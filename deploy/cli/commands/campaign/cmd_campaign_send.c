@@ -32,19 +32,6 @@ static int send_campaign(struct cli_mailing *m)
     return code == CLI_OK && m->rows[CLI_READER_INVALID] > 0 ? CLI_PARTIAL : code;
 }
 
-static int say_nobody(const struct cli_mailing *m)
-{
-    struct pr_buf names = {0};
-    const char *name;
-    json_t *index;
-    json_object_foreach (m->readers.columns, name, index)
-        pr_buf_printf(&names, ", %s%s", name, json_is_null(index) ? " (ambiguous)" : "");
-    int code =
-        cli_fail(CLI_NOTHING, "no row of %s can be sent. It has the values%s", m->c->args[1], pr_buf_cstr(&names) + 1);
-    pr_buf_fini(&names);
-    return code;
-}
-
 int cli_cmd_campaign_send(struct cli *c)
 {
     struct cli_mailing m = {.c = c};
@@ -80,7 +67,7 @@ int cli_cmd_campaign_send(struct cli *c)
     if (code == CLI_OK)
         code = cli_has(c, CLI_TEST) ? cli_post_lines(&m.posting) : send_campaign(&m);
     if ((code == CLI_OK || code == CLI_PARTIAL) && m.rows[CLI_READER_GOOD] + m.rows[CLI_READER_KNOWN] == 0)
-        code = say_nobody(&m);
+        code = cli_fail(CLI_NOTHING, "no row of %s can be sent", c->args[1]);
     if (m.checked != NULL)
         (void)fclose(m.checked);
     cli_readers_fini(&m.readers);

@@ -103,13 +103,19 @@ static int choose_columns(struct cli_readers *r, const struct cli *c, const stru
     return CLI_OK;
 }
 
+/* A template takes a missing number for "not greater", but refuses an empty one. */
+static bool needs_value(const struct cli_readers *r, size_t column)
+{
+    return (r->readings[column].uses & (HB_AS_NUMBER | HB_AS_DATE)) != 0;
+}
+
 /* A value of a JSON list that keeps its own type; NULL: the cell is text. */
 static json_t *typed_value(const struct cli_readers *r, size_t column)
 {
     struct pr_slice name = cli_rows_name(&r->list.rows, column);
     json_t *value = r->list.rows.fields == NULL ? NULL : json_object_getn(r->list.rows.fields, name.ptr, name.len);
     bool is_text = json_is_string(value) || (json_is_boolean(value) && (r->readings[column].uses & HB_COMPARED) != 0);
-    return is_text ? NULL : value;
+    return is_text || (json_is_null(value) && needs_value(r, column)) ? NULL : value;
 }
 
 /* ---- the second pass ---- */
@@ -167,10 +173,16 @@ static int study_row(struct cli_readers *r)
 static int refuse_tested_consent(const struct cli_readers *r, const struct cli_gate *gate)
 {
     const struct cli_list *l = &r->list;
+    const struct cli_reading *reading = &r->readings[gate->column];
     enum cli_consent consent = l->columns[gate->column].consent;
-    if (gate->stopped == 0 || gate->values.ptr != NULL ||
-        (consent != CLI_CONSENT_GIVEN && consent != CLI_CONSENT_REFUSED) ||
-        (r->readings[gate->column].uses & (HB_TESTED | HB_COMPARED)) == 0)
+    bool has_branch =
+        (consent == CLI_CONSENT_GIVEN || consent == CLI_CONSENT_REFUSED) && (reading->uses & HB_TESTED) != 0;
+    for (size_t i = 0; i < json_array_size(reading->compared); i++) {
+        struct pr_slice text = pr_slice_str(json_string_value(json_array_get(reading->compared, i)));
+        has_branch = has_branch || cli_cell_answer(text) != CLI_ANSWER_NONE ||
+                     cli_consent_read(consent, text) >= CLI_SAYS_NO_MAIL;
+    }
+    if (!has_branch || gate->stopped == 0 || gate->values.ptr != NULL)
         return CLI_OK;
     return cli_fail(CLI_USAGE,
                     "%s: \"%s\" seems to say who gets mail, but the letter tests it too. Name the values that get mail "
@@ -250,7 +262,7 @@ static bool add_values(struct cli_readers *r, struct pr_buf *out)
     json_object_foreach (r->used, name, index) {
         size_t column = (size_t)json_integer_value(index);
         struct pr_slice cell = cli_csv_field(&l->rows.record, column);
-        if (!json_is_true(index) && l->rows.fields != NULL && cell.ptr == NULL)
+        if (!json_is_true(index) && l->rows.fields != NULL && cell.ptr == NULL && !needs_value(r, column))
             continue;
         pr_json(out, J_KEY(pr_slice_str(name)));
         const char *why = json_is_true(index) ? NULL : add_value(r, column, out);
@@ -258,8 +270,8 @@ static bool add_values(struct cli_readers *r, struct pr_buf *out)
             pr_json(out, J_SLICE(NULL, l->address));
         if (why != NULL) {
             pr_buf_clear(&r->scratch);
-            pr_buf_printf(&r->scratch, "\"%s\" has \"%.*s\", which is %s", cli_list_label(l, column).text,
-                          PR_SLICE_ARG(pr_utf8_head(cell, SHOWN_MAX)), why);
+            pr_buf_printf(&r->scratch, "\"%s\" of %.*s is \"%.*s\", which is %s", cli_list_label(l, column).text,
+                          PR_SLICE_ARG(l->address), PR_SLICE_ARG(pr_utf8_head(cell, SHOWN_MAX)), why);
             l->rows.fault = pr_buf_cstr(&r->scratch);
             return false;
         }
