@@ -163,10 +163,17 @@ static uint64_t take_answer(struct run *r, struct stream *s, const json_t *answe
     return settled < s->posted && r->code == CLI_OK ? judge_failure(r, s, json_object_get(answer, "error")) : 0;
 }
 
+/* With large attachments, fewer lines take as long. */
+static size_t lines_max(const struct cli_posting *p)
+{
+    const uint64_t mail_bytes = UINT64_C(4) << 30;
+    return (size_t)PR_MIN((uint64_t)STREAM_LINES, 1 + mail_bytes / p->head.len);
+}
+
 static bool fill(struct run *r, struct stream *s)
 {
     pthread_mutex_lock(&r->lock);
-    while (r->code == CLI_OK && s->n < STREAM_LINES && s->body.len < r->p->head.len + STREAM_BYTES) {
+    while (r->code == CLI_OK && s->n < lines_max(r->p) && s->body.len < r->p->head.len + STREAM_BYTES) {
         s->numbers[s->n] = r->p->next(r->p->data, &s->body);
         if (s->numbers[s->n] == 0)
             break;
