@@ -36,7 +36,10 @@ void sched_campaign_served(const struct flow *f)
 uint64_t sched_campaigns_due(const struct queue *q)
 {
     uint64_t due = UINT64_MAX;
-    for (const struct pr_list *it = q->campaigns.next; it != &q->campaigns; it = it->next)
-        due = PR_MIN(due, pr_list_entry(it, const struct campaign, link)->root->heap_due);
+    for (const struct pr_list *it = q->campaigns.next; it != &q->campaigns; it = it->next) {
+        const struct flow *first = pr_list_entry(it, const struct campaign, link)->root;
+        uint64_t sendable = PR_MAX(first->heap_due, first->tenant->opened_ms);
+        due = PR_MIN(due, sendable);
+    }
     return due;
 }

@@ -115,6 +115,7 @@ struct tenant {
     struct pr_list queues; /* of a whole tenant */
     size_t active;         /* likewise, for share.c: its jobs in flight, */
     struct pr_list over_share, over_share_link; /* and its queues that wait for fewer of them */
+    uint64_t opened_ms; /* wall: when its sending hours last began. Its mail has not been late before that */
     bool changed, rate_changed;
     size_t name_len;
     char name[];

@@ -313,6 +313,8 @@ void sched_resume_tenant(struct sched *s, struct pr_now now, struct pr_slice ten
 /* These are all the campaigns that are outside their sending hours now. They are stopped like suspended ones.
  * True: that has changed. */
 bool sched_close_campaigns(struct sched *s, struct pr_now now, const struct pr_slice *names, size_t n);
+/* When the row was due, or when its campaign's hours began after that. */
+uint64_t sched_row_sendable_ms(const struct sched *s, const struct sched_row *row);
 
 /* ---- quotas (quota.h) ---- */
 

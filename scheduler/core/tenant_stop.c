@@ -79,6 +79,8 @@ static bool is_slowed(const struct tenant *t)
     return (t->stop[0] != NULL && t->stop[0]->leeway.rate_count != 0) || (t->stop[1] != NULL && t->stop[1]->leeway.rate_count != 0);
 }
 
+static bool is_of_hours(const struct tenant_stop *stop) { return stop != NULL && stop->tenant[0] == SCHED_HOURS_MARK[0]; }
+
 static void arrange(struct sched *s, struct flow *f)
 {
     const struct queue q = *f->queue;
@@ -101,6 +103,8 @@ static void apply(struct sched *s)
         bool was_slowed = is_slowed(t);
         sched_tenant_stops_find(s, t);
         t->changed = before[0] != t->stop[0] || before[1] != t->stop[1];
+        if (t->changed && is_of_hours(before[0]))
+            t->opened_ms = s->now.wall.ms;
         t->rate_changed = t->changed && (was_slowed || is_slowed(t));
     }
     it = 0;
@@ -177,7 +181,7 @@ bool sched_close_campaigns(struct sched *s, struct pr_now now, const struct pr_s
     size_t it = 0;
     sched_step_begin(s, now);
     for (struct tenant_stop *stop; (stop = pr_map_next(&s->stops, &it, NULL)) != NULL;)
-        if (stop->tenant[0] == SCHED_HOURS_MARK[0])
+        if (is_of_hours(stop))
             (void)pr_map_put_str(&opened, pr_slice_str(stop->tenant), stop);
     for (size_t i = 0; i < n; i++) {
         pr_buf_clear(&marked);
@@ -200,6 +204,12 @@ bool sched_close_campaigns(struct sched *s, struct pr_now now, const struct pr_s
     pr_buf_fini(&marked);
     sched_step_end(s);
     return changed;
+}
+
+uint64_t sched_row_sendable_ms(const struct sched *s, const struct sched_row *row)
+{
+    const struct flow *f = sched_flow_find(s, row->flow);
+    return f == NULL ? row->key.due_ms : PR_MAX(row->key.due_ms, f->tenant->opened_ms);
 }
 
 /* Starts again after each removal, because the map may have moved its entries. */

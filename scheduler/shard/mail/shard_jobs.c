@@ -116,8 +116,8 @@ void sched_shard_send_job(void *data, const struct sched_issue *issue)
     job->destination = issue->pool.len == 0 ? PR_SLICE_LIT("") : pr_arena_dup(&s->jobs->pools, issue->destination);
     sched_shard_note_sent(s, issue);
     pr_metric_inc1(s->o.metrics, SM_DISPATCHES, SM_DISPATCH_OK);
-    pr_metric_observe(s->o.metrics, SM_LATENESS, 0, 0, 0,
-                      now > issue->row.key.due_ms ? (now - issue->row.key.due_ms) * 1000 : 0);
+    uint64_t due = sched_row_sendable_ms(s->sched, &issue->row);
+    pr_metric_observe(s->o.metrics, SM_LATENESS, 0, 0, 0, now > due ? (now - due) * 1000 : 0);
 }
 
 static bool goes_bare(const struct shard *s, const struct sched_issue *issue)

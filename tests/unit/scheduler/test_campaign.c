@@ -80,6 +80,32 @@ static void test_stops(void **state)
     }
 }
 
+/* Mail that has waited for the hours is not late when they begin. */
+static void test_hours(void **state)
+{
+    const struct pr_slice closed[] = {PR_SLICE_LIT("a\x1espring"), PR_SLICE_LIT("a\x1esummer")};
+    struct shell *sh = shell_new(NULL);
+    (void)state;
+    shell_lane(sh, 1, 100000);
+    shell_flow(sh, 1, MAIL_CLASS_BULK, "a\x1flogin\x1espring", "d");
+    shell_flow(sh, 2, MAIL_CLASS_BULK, "a\x1esummer", "d");
+    shell_flow(sh, 3, MAIL_CLASS_BULK, "b\x1espring", "d");
+    assert_true(sched_close_campaigns(sh->sched, sh->now, closed, 2));
+    assert_false(sched_close_campaigns(sh->sched, sh->now, closed, 2));
+    shell_credit(sh, 1, "d", 20);
+    for (uint32_t f = 1; f <= 3; f++)
+        file_many(sh, f, f == 3 ? 5 : 100);
+    assert_int_equal(sh->n_issues, 5);
+    sh->now.wall.ms += 60000;
+    sh->now.mono.ms += 60000;
+    assert_true(sched_close_campaigns(sh->sched, sh->now, closed + 1, 1));
+    assert_true(issued_of(sh, 1) > 0 && issued_of(sh, 2) == 0);
+    assert_int_equal(sched_row_sendable_ms(sh->sched, &sh->issues[5].row), sh->now.wall.ms);
+    assert_int_equal(sched_campaigns_due(sched_flow_find(sh->sched, 1)->queue), sh->now.wall.ms);
+    sched_check_invariants(sh->sched);
+    shell_free(sh);
+}
+
 /* The end of one suspension leaves the other. */
 static void test_two_stops(void **state)
 {
@@ -138,7 +164,7 @@ static void test_many(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_turns), cmocka_unit_test(test_stops),
-                                       cmocka_unit_test(test_two_stops), cmocka_unit_test(test_many),
+                                       cmocka_unit_test(test_two_stops), cmocka_unit_test(test_many), cmocka_unit_test(test_hours),
  cmocka_unit_test(test_a_slowed_campaign_is_told_from_its_flow)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
