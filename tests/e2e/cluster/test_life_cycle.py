@@ -116,8 +116,10 @@ def test_a_reused_name_starts_empty(c):
     trip_guard(c, "acme")
     for name in ("acme", "acme2"):
         c.cli.ok("tenant", "suspend", name, "--for", "ever")
+        c.cli.ok("campaign", "hours", "nightly", "22:00-06:00", "--tenant", name, "--time-zone", "UTC")
     assert c.customers.call("DELETE", "tenants/acme", cascade="true") == (204, None)
     new = Tenant(c, "acme", quota="2/d")
+    assert [row["tenant"] for row in c.cli.json("campaign", "list", "nightly")["campaigns"]] == ["acme2"]
     assert new.id != old.id and not origins(c, "acme")
     assert web(c.web, "POST", link, "List-Unsubscribe=One-Click")[0] == 200
     for path, rows in (

@@ -266,6 +266,7 @@ def test_an_undo_lets_no_unwanted_mail_out(box):
     h.cli.ok("apply", "-f", file)
     h.cli.ok("dest", "suspend", "dest.example")
     h.cli.ok("tenant", "suspend", "shop")
+    h.cli.ok("campaign", "hours", "nightly", "22:00-06:00", "--tenant", "shop", "--time-zone", "UTC")
     for name in ("shop", "bank"):
         h.customers.verified_domain(name, f"{name}.example", box.dns)
         sender = f"app@{name}.example"
@@ -291,6 +292,7 @@ def test_an_undo_lets_no_unwanted_mail_out(box):
     assert "tenant bank is left out" in said and "on hold before they ended: 1 messages" in said
     assert [(c["tenant"], c["label"]) for c in h.customers.list("credentials")] == [("shop", "app")]
     assert h.customers.get("tenants", "shop")["id"] == shop
+    assert "22:00-06:00 UTC" in h.cli.ok("campaign", "list", "--tenant", "shop")
     assert ["@" in s["address"] for s in h.cli.lines("suppress", "list", "--tenant", "shop")] == [False]
     h.run("backup", "undo", "--since", before, "--tenant", "bank")
     h.cli.ok("dest", "resume", "dest.example")

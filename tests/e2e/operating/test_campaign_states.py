@@ -196,6 +196,8 @@ def test_a_tenant_resumes_only_what_it_has_cancelled(box):
         body = json.dumps({"action": action, "campaign": "own"})
         return tenant.request("POST", CAMPAIGNS, body, {"Content-Type": "application/json"})[0]
 
+    assert change("hours") == 403
+
     def submit():
         return site.mailgun("own@dest.example", ("h:X-Campaign", "own")), site.sendgrid(
             "own@dest.example", batch_id="own"

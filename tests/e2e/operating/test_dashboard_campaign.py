@@ -2,6 +2,7 @@
 
 import contextlib
 import pathlib
+import time
 
 import pytest
 
@@ -55,6 +56,20 @@ def answer_to(box, to, content):
 
 def suspend(box, **which):
     box.api.post("/api/v2/suspensions", {"action": "suspend", "new_name": True, **which})
+
+
+def test_a_campaign_waits_for_its_hours(page, shared):
+    hours = "-".join(time.strftime("%H:%M", time.gmtime(time.time() + later * 3600)) for later in (2, 3))
+    which = {"campaign": "evening", "tenant": "shop", "new_name": True}
+    shared.api.post("/api/v2/campaigns", {"action": "hours", "hours": hours, "time_zone": "UTC", **which})
+    shared.submit("evening@dest.example", letter("evening"))
+    page.visit(WEB, "campaigns", TOKEN)
+    page.shows("#campaign-list", "scheduled", f"waits for its sending hours {hours} UTC")
+    page.choose("deliverability evening of shop")
+    page.shows("#progress", "waits for its sending hours")
+    page.fits("campaign-hours")
+    shared.api.post("/api/v2/campaigns", {"action": "hours", "hours": "any", **which})
+    shared.sink.one("evening@dest.example")
 
 
 def test_cancel_between_two_batches(page, shared):
