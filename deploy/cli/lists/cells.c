@@ -49,7 +49,8 @@ static uint32_t lower_case(uint32_t c)
 
 struct cli_word cli_cell_word(struct pr_slice cell)
 {
-    struct cli_word word = {" "};
+    struct cli_word word;
+    word.text[0] = ' ';
     char *to = word.text + 1;
     for (size_t n; cell.len > 0 && cell.len < sizeof word.text - 2; cell = pr_slice_from(cell, PR_MAX(n, (size_t)1))) {
         uint32_t c = 0;
@@ -63,7 +64,8 @@ struct cli_word cli_cell_word(struct pr_slice cell)
             to = mempcpy(to, cell.ptr, n);
         }
     }
-    *to = ' ';
+    to[0] = ' ';
+    to[1] = '\0';
     return word;
 }
 
@@ -72,8 +74,9 @@ bool cli_word_in(const struct cli_word *word, const char *words) { return strstr
 bool cli_cell_is_blank(struct pr_slice cell)
 {
     static const char *const blanks[] = {"null", "(null)", "\\N", "none", "N/A", "-", "--", "–", "—", "[]", "{}"};
-    return cell.len == 0 || PR_IS_ONE_OF(cell, blanks) || pr_slice_eq_str(cell, "NaN") ||
-           pr_slice_starts(cell, PR_SLICE_LIT("0000-00-00"));
+    if (cell.len > strlen("(null)"))
+        return pr_slice_starts(cell, PR_SLICE_LIT("0000-00-00"));
+    return cell.len == 0 || PR_IS_ONE_OF(cell, blanks) || pr_slice_eq_str(cell, "NaN");
 }
 
 bool cli_cell_is_error(struct pr_slice cell)
@@ -101,8 +104,8 @@ enum cli_answer cli_cell_answer(struct pr_slice cell)
 
 static bool take_prefix(struct pr_slice *s, const char *const *prefixes, size_t n)
 {
-    for (size_t i = 0; i < n; i++)
-        if (pr_slice_starts(*s, pr_slice_str(prefixes[i]))) {
+    for (size_t i = 0; i < n && s->len > 0; i++)
+        if (s->ptr[0] == prefixes[i][0] && pr_slice_starts(*s, pr_slice_str(prefixes[i]))) {
             *s = pr_slice_from(*s, strlen(prefixes[i]));
             return true;
         }
@@ -188,7 +191,10 @@ static const char *take_day(const char *text, bool day_first, struct tm *ret)
                                  "%b %d %Y",
                                  "%a, %b %d, %Y",
                                  "%a, %d %b %Y"};
+    bool is_numeric = strspn(text, "0123456789-/. ") >= strlen("1/1/2027");
     for (size_t i = 0; i < PR_ARRAY_LEN(forms); i++) {
+        if (is_numeric && strchr(forms[i], 'b') != NULL) /* comparing the names of months is slow */
+            break;
         *ret = (struct tm){0};
         const char *rest = strptime(text, forms[i], ret);
         struct tm normal = *ret;
@@ -210,7 +216,7 @@ bool cli_cell_date(struct pr_slice cell, bool day_first, struct cli_date *ret)
     const char *rest = take_day(text, day_first, &day), *zone = NULL;
     if (rest == NULL || (*rest != '\0' && strchr("T, ", *rest) == NULL))
         return false;
-    for (size_t i = 0; zone == NULL; i++) {
+    for (size_t i = *rest == '\0' ? PR_ARRAY_LEN(times) - 1 : 0; zone == NULL; i++) {
         time = day;
         zone = strptime(rest + strspn(rest, "T, "), times[i], &time);
     }

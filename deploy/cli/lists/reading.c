@@ -108,6 +108,8 @@ void cli_reading_see(struct cli_reading *r, struct pr_slice cell)
         return;
     if ((r->uses & (HB_COMPARED | HB_AS_NUMBER | HB_AS_DATE)) != 0)
         see_two_ways(r, cell);
+    if ((r->uses & (HB_AS_NUMBER | HB_AS_DATE)) != 0)
+        return;
     see_comparisons(r, cell);
     if (as_any_number(cell, &number)) {
         r->numbers++;

@@ -123,7 +123,7 @@ REFUSED = {
     "both directions": ("Email,Opt-in/Opt-out\na@,no\n", "Hi", [], "--send-if"),
     "consent by date": ("Email,Consent date\na@,2026-01-01\nb@,\n", "Hi", [], "--send-if 'Consent date=*'"),
     "consent in the letter": ("Email,Active\na@,no\n", "{{#if active}}a{{/if}}", [], "the letter tests it too"),
-    "a status in the letter": ("Email,Status\na@,pending\n", '{{#equals status "pending"}}a{{/equals}}', [], "tests it"),
+    "a tested status": ("Email,Status\na@,pending\n", '{{#equals status "pending"}}a{{/equals}}', [], "tests it"),
     "joined tables": ("Email,Name\na@,Ann\nEmail,Opt out\nb@,1\n", "Hi", [], "another header row"),
     "only NO": ("Email,x\na@,NO\n", IF, [], "--read-as x=text"),
     "two ways to write": ("Email,x\na@,1.5\nb@,\"1,5\"\n", "{{#lessThan x 2}}a{{/lessThan}}", [], "--read-as"),
