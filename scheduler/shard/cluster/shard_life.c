@@ -1,9 +1,12 @@
-/* A closed shard may be sealed when it has been empty for cluster.retire_after, remembers no mailing, and its log
- * no longer has the events in which later bounces are looked up. From then on its heir takes what is heard; otherwise
+/* A closed shard may be sealed when it has been empty for cluster.retire_after, its idempotency keys have expired, its
+ * heir has its readers, and its log no longer has the events in which later bounces are looked up.
+ * From then on its heir takes what is heard; otherwise
  * unsubscribes, which come for months, would keep its log from ever becoming empty. Nothing is added to a sealed shard,
  * so once its log is empty and its heir has its balances, it may retire. */
 #include "scheduler/shard/cluster/shard_life.h"
 
+#include "common/wire/key_owners.h"
+#include "scheduler/shard/campaigns/reader_pages.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_damage.h"
@@ -21,6 +24,7 @@ struct shard_life {
     uint64_t next_origin; /* no event before this number is one that is looked up */
     uint32_t pages;       /* of its balances, that the heir has */
     struct write *write;  /* of the next one; NULL: none is under way */
+    struct reader_pages readers;
     bool may_seal, may_retire;
 };
 
@@ -80,6 +84,14 @@ static bool remembers_mailings(struct shard *s)
     return remembers;
 }
 
+/* While it owns keys, it may get more readers. */
+static bool hand_over_readers(struct shard *s)
+{
+    const struct cluster_map *known = s->map != NULL ? s->map : s->o.founding;
+    return !pr_wire_key_owners_need(&known->c.key_owners, s->o.n_homes, s->o.id) &&
+           sched_reader_pages_step(s, &s->life->readers);
+}
+
 /* True if the heir has all balances. Otherwise a page is on its way, or is tried again the next time. */
 static bool hand_over_balances(struct shard *s)
 {
@@ -111,6 +123,7 @@ static bool is_log_empty(const struct shard *s)
 static void forget(struct shard *s)
 {
     sched_write_free(s->life->write);
+    sched_reader_pages_fini(&s->life->readers);
     *s->life = (struct shard_life){0};
 }
 
@@ -133,7 +146,8 @@ static void second(struct shard *s)
     if (place->sealed)
         l->may_retire = l->may_retire || (is_log_empty(s) && hand_over_balances(s));
     else
-        l->may_seal = pr_mono_since(now, l->empty_since) >= s->config->cluster.retire_after_ms &&
+        l->may_seal = hand_over_readers(s) &&
+                      pr_mono_since(now, l->empty_since) >= s->config->cluster.retire_after_ms &&
                       !may_have_origins(s) && !remembers_mailings(s);
 }
 

@@ -16,7 +16,7 @@ struct fsm_token {
 
 /* now_ms: the queue's time, which in an idle shard is later than that of the last entry. PR_ENOTFOUND. */
 PR_MUST_USE int pr_fsm_find_token(struct fsm *f, struct fsm_token *t, uint64_t now_ms);
-/* True if a token of a mailing or of a reader may still count at that time. */
+/* True if a token of a mailing may still count at that time, or one of a reader that expires by itself. */
 bool pr_fsm_remembers_mailings(struct fsm *f, uint64_t now_ms);
 
 #endif

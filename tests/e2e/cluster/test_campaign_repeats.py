@@ -159,7 +159,8 @@ def test_all_shards_remember_for_90_days_after_the_last_run_or_mail(box):
     assert repeated.send() == {"already": 1}
     pass_days(box, 3)
     repeated.save(repeated.people(20))
-    assert [campaign.send() for campaign in campaigns] == [{"good": 900, "queued": 900}, {"already": 20}, {"already": 21}]
+    assert over.send() == {"good": 900, "queued": 900}
+    assert (repeated.send(), held.send()) == ({"already": 20}, {"already": 21})
 
 
 @pytest.mark.skipif(not OLD, reason="POSTRIDER_OLD_BIN names no earlier version")

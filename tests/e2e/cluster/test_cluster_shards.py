@@ -1,5 +1,6 @@
 """Shards are added, closed and retired under load, while a cluster grows from three nodes to five and shrinks again."""
 
+import itertools
 import re
 from collections import Counter
 from signal import SIGHUP
@@ -9,6 +10,7 @@ import pytest
 from harness import barrier
 from harness.admin import ApiError
 from harness.box import merge
+from harness.campaigns import Campaign
 from harness.cluster import Cluster
 from harness.faults import Trial
 from harness.feedback import CLICK, SECRET, STRANGER, status, web
@@ -155,4 +157,27 @@ def test_grow_shrink_and_retire(c):
             "the statistics",
         )
     check_heir(c, queue_id, sent)
+    c.wait_equal()
+
+
+def test_shards_retire_without_waiting_for_their_readers(c):
+    campaign = Campaign(c, "spring")
+    campaign.save(campaign.people(200))
+    reload(c, {"cluster": {"retire_after": "1s"}, "events": {"keep": "1s"}})
+    added = grow(c)
+    probes = (Campaign(c, f"probe{i}") for i in itertools.count())
+
+    def keys_have_moved():
+        probe = next(probes)
+        probe.save(probe.people(1))
+        probe.send("--at", "1d")
+        return ADDED & {shard_of(m["id"]) for m in c.messages()}
+
+    wait_until(keys_have_moved, 90, "the added shards own keys", POLL)
+    campaign.cli.delete("--all")
+    campaign.send()
+    assert len(campaign.copies()) == 200
+    shrink(c, added)
+    wait_until(lambda: set(lives(c)) == set(range(HOMES)), 120, lambda: f"the added shards retire: {lives(c)}", POLL)
+    assert campaign.send() == {"already": 200}
     c.wait_equal()

@@ -75,7 +75,6 @@ static void test_a_campaign_stays_until_it_is_expired_without_mail(void **state)
     assert_int_equal(copy_of(w, spring, 1), served);
     order(w, CMD_READERS_EXPIRE, spring, w->now);
     assert_int_equal(count_rows(w, KV_DEDUP), 0);
-    assert_false(pr_fsm_remembers_mailings(w->fsm, w->now));
 }
 
 static void test_readers_go_with_their_tenant(void **state)
@@ -107,12 +106,13 @@ static void test_rows_of_the_earlier_release_stay_together(void **state)
     uint64_t first = deliver(w, send_to(w, "shop", "spring", 1));
     w->now += WIRE_KEY_READER_MS;
     uint64_t second = send_to(w, "shop", "spring", 2);
+    assert_true(pr_fsm_remembers_mailings(w->fsm, w->now));
     begin(w);
+    assert_false(pr_fsm_remembers_mailings(w->fsm, w->now)); /* a closed shard can hand them over now */
     assert_int_equal(send_to(w, "shop", "spring", 2), second);
     w->now += 80 * DAY_MS;
     (void)put_mail(w, 1, 1);
     assert_true(copy_of(w, spring, 1) == first && copy_of(w, spring, 2) == second);
-    assert_true(pr_fsm_remembers_mailings(w->fsm, w->now));
     assert_int_equal(do_admin(w, CMD_DELETE, second, 0), FSM_OK);
     assert_int_equal(copy_of(w, spring, 2), 0);
     order(w, CMD_READERS_EXPIRE, (struct readers_id){0}, w->now);

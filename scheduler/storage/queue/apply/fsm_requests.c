@@ -44,7 +44,14 @@ struct pr_slice pr_fsm_request_store(struct fsm *f, const struct cmd_enqueue *e)
 
 void pr_fsm_request_restore(struct fsm *f, struct pr_slice key, uint64_t msg_id, uint64_t time_ms)
 {
-    put(f, &keyed[WIRE_KEY_READER], key, (struct dedup_entry){.ms = time_ms, .msg_id = msg_id});
+    const struct rows *r = &keyed[WIRE_KEY_READER];
+    uint64_t since_ms = pr_readers_since_ms(f->stage);
+    struct cmd_token token;
+    if (since_ms != 0 && key.len >= sizeof token.bytes) { /* it may come from a shard with other last periods */
+        memcpy(token.bytes, key.ptr + key.len - sizeof token.bytes, sizeof token.bytes);
+        key = key_of(f, r, since_ms / r->period_ms, &token);
+    }
+    put(f, r, key, (struct dedup_entry){.ms = time_ms, .msg_id = msg_id});
 }
 
 static int find(struct fsm *f, const struct rows *r, const struct cmd_token *token, struct dedup_entry *ret)
@@ -92,27 +99,27 @@ int pr_fsm_find_token(struct fsm *f, struct fsm_token *t, uint64_t now_ms)
     return 0;
 }
 
-/* Also true after an error. */
-static bool has_rows(struct fsm *f, enum pr_row_kind kind, struct pr_slice from)
+static bool expires(struct fsm *f, const struct rows *r)
 {
-    struct stage_iter *it = pr_stage_iter_new(f->stage, pr_row_family(kind), from, pr_row_keys_end(kind, &f->record));
-    bool any = pr_stage_iter_valid(it) || pr_stage_iter_error(it) != 0;
-    pr_stage_iter_free(it);
-    return any;
+    return r->kind != ROW_READER_KEY || pr_readers_since_ms(f->stage) == 0;
 }
 
 bool pr_fsm_remembers_mailings(struct fsm *f, uint64_t now_ms)
 {
-    bool any = has_rows(f, ROW_READERS, pr_row_prefix(ROW_READERS));
-    for (const struct rows *r = &keyed[WIRE_KEY_MAILING]; r < keyed + WIRE_KEY_LIFE_NR && !any; r++)
-        any = has_rows(f, r->kind, key_of(f, r, now_ms / r->period_ms - 1, NULL));
+    bool any = false;
+    for (const struct rows *r = &keyed[WIRE_KEY_MAILING]; r < keyed + WIRE_KEY_LIFE_NR && !any && expires(f, r); r++) {
+        struct pr_slice end = pr_row_key(r->kind, PR_SLICE_LIT("\xff"), &f->record);
+        struct stage_iter *it =
+            pr_stage_iter_new(f->stage, pr_row_family(r->kind), key_of(f, r, now_ms / r->period_ms - 1, NULL), end);
+        any = pr_stage_iter_valid(it) || pr_stage_iter_error(it) != 0;
+        pr_stage_iter_free(it);
+    }
     return any;
 }
 
 static int expire(struct fsm *f, const struct rows *r, uint64_t before_ms)
 {
-    if (period_now(f, r) == before_ms / r->period_ms ||
-        (r->kind == ROW_READER_KEY && pr_readers_since_ms(f->stage) != 0))
+    if (period_now(f, r) == before_ms / r->period_ms || !expires(f, r))
         return 0;
     struct pr_slice end = key_of(f, r, period_now(f, r) - 1, NULL);
     struct stage_iter *it = pr_stage_iter_new(f->stage, pr_row_family(r->kind), pr_row_prefix(r->kind), end);
