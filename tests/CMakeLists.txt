@@ -152,6 +152,8 @@ foreach(name fuzz_campaign_list fuzz_deliverer_shell fuzz_http fuzz_ingress_unsu
 endforeach()
 target_sources(fuzz_deliverer_shell PRIVATE fuzz/deliverer/shell/dns.c fuzz/deliverer/shell/scheduler.c fuzz/deliverer/shell/server.c)
 target_link_libraries(fuzz_deliverer_shell PRIVATE pr_cli_init)
+target_link_options(fuzz_address_list PRIVATE -Wl,--wrap=cli_fail)
+target_link_options(fuzz_campaign_list PRIVATE -Wl,--wrap=cli_fail)
 target_link_options(fuzz_deliverer_shell PRIVATE -Wl,--wrap=pr_replies_new,--wrap=pr_tls_client_make)
 
 # Scenario runners replay each text file of a folder: run_DAEMON.c those in tests/scenario/DAEMON; run_PART.c, for a part of

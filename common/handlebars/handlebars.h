@@ -58,6 +58,8 @@ void pr_handlebars_names(const struct hb_template *t, void (*on_name)(void *data
 #define HB_CELL_TEXT "@text"
 #define HB_CELL_VALUE "@value"
 #define HB_CELL_COMPARED "@compared"
+/* As the syntax of a request. An ingress of 0.6.0 refuses it, and would otherwise take each such value for true. */
+#define HB_SYNTAX_WITH_CELLS "handlebars+cells"
 
 enum { HB_LAYERS = 2 };
 struct hb_input {

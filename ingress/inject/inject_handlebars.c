@@ -28,6 +28,7 @@ bool ing_inject_read_syntax(struct inject_request *r)
     r->handlebars = pr_arena_zalloc(&r->arena, sizeof *r->handlebars);
     r->templates = true;
     return syntax.ptr == NULL || pr_slice_eq_str(syntax, "handlebars") ||
+           pr_slice_eq_str(syntax, HB_SYNTAX_WITH_CELLS) ||
            ing_inject_fail(r, 422, "syntax must be \"handlebars\"; omit it for plain substitutions");
 }
 

@@ -207,7 +207,7 @@ static const char *take_day(const char *text, bool day_first, struct tm *ret)
 
 bool cli_cell_date(struct pr_slice cell, bool day_first, struct cli_date *ret)
 {
-    static const char *const times[] = {"%I:%M:%S %p", "%I:%M %p", "%H:%M:%S", "%H:%M", ""};
+    static const char *const times[] = {"%I:%M:%S %p", "%I:%M %p", "%H:%M:%S", "%H:%M"};
     char text[sizeof ret->text - 20];
     struct tm day, time;
     if (cell.len >= sizeof text || !pr_no_controls(cell))
@@ -216,10 +216,14 @@ bool cli_cell_date(struct pr_slice cell, bool day_first, struct cli_date *ret)
     const char *rest = take_day(text, day_first, &day), *zone = NULL;
     if (rest == NULL || (*rest != '\0' && strchr("T, ", *rest) == NULL))
         return false;
-    for (size_t i = *rest == '\0' ? PR_ARRAY_LEN(times) - 1 : 0; zone == NULL; i++) {
+    time = day;
+    for (size_t i = 0; *rest != '\0' && zone == NULL && i < PR_ARRAY_LEN(times); i++) {
         time = day;
         zone = strptime(rest + strspn(rest, "T, "), times[i], &time);
     }
+    if (zone == NULL && *rest != '\0')
+        return false;
+    zone = zone == NULL ? rest : zone;
     zone += *zone == '.' ? strspn(zone, ".0123456789") : 0;
     zone += strspn(zone, " ");
     bool is_utc = *zone == '\0' || pr_has_word(PR_SLICE_LIT("Z UTC GMT"), pr_slice_str(zone));

@@ -12,7 +12,7 @@ static struct pr_slice as_reason(struct pr_slice s, struct pr_buf *room)
     pr_buf_clear(room);
     for (size_t i = 0; i < s.len && room->len <= MAIL_SUPPRESS_REASON_MAX; i++)
         if (s.ptr[i] != '\n' || i == 0 || s.ptr[i - 1] != '\r')
-            pr_buf_char(room, pr_is_ctl(s.ptr[i]) ? ' ' : s.ptr[i]);
+            pr_buf_char(room, (char)(pr_is_ctl(s.ptr[i]) ? ' ' : s.ptr[i]));
     size_t len = PR_MIN(room->len, (size_t)MAIL_SUPPRESS_REASON_MAX);
     while (len > 0 && len < room->len && ((unsigned char)room->ptr[len] & 0xc0) == 0x80)
         len--;

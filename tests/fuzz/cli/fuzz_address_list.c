@@ -4,9 +4,14 @@
 #include "common/base/text.h"
 #include "common/mail/suppression.h"
 #include "deploy/cli/lists/entry.h"
+#include "tests/support/wrap.h"
 
 /* Its messages would fill the fuzzer's log. */
-int cli_fail(int code, const char *fmt, ...) { return code; }
+WRAP(int, cli_fail, int code, const char *fmt, ...)
+{
+    (void)fmt;
+    return code;
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -9,11 +9,16 @@
 #include "common/sys/file.h"
 #include "deploy/cli/base/cli.h"
 #include "deploy/cli/commands/campaign/readers.h"
+#include "tests/support/wrap.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 /* Its messages would fill the fuzzer's log. */
-int cli_fail(int code, const char *fmt, ...) { return code; }
+WRAP(int, cli_fail, int code, const char *fmt, ...)
+{
+    (void)fmt;
+    return code;
+}
 
 static void check_line(struct pr_slice line)
 {

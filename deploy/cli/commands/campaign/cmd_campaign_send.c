@@ -57,9 +57,9 @@ int cli_cmd_campaign_send(struct cli *c)
         code = cli_confirm_tenant(c, &m.api);
     if (code == CLI_OK)
         code = cli_letter_open(&m.letter, c, m.posting.url == NULL ? &m.api : NULL);
-    cli_mailing_write_head(&m, stored, &head);
     if (code == CLI_OK)
         code = cli_readers_open(&m.readers, c, &m.letter);
+    cli_mailing_write_head(&m, stored, &head);
     if (m.api.config != NULL)
         pr_buf_printf(&socket, "%s/inject.http", m.api.config->runtime_dir);
     m.posting.socket = pr_buf_cstr(&socket);

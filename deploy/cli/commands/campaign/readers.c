@@ -203,8 +203,10 @@ static int study(struct cli_readers *r)
     for (size_t i = 0; code == CLI_OK && i < r->audience.n; i++)
         code = refuse_tested_consent(r, &r->audience.gates[i]);
     for (size_t i = 0; code == CLI_OK && i < r->list.n_columns; i++)
-        if (cli_reading_is_needed(&r->readings[i]))
+        if (cli_reading_is_needed(&r->readings[i])) {
+            r->has_readings = true;
             code = cli_reading_decide(&r->readings[i]);
+        }
     cli_list_rewind(&r->list);
     return code;
 }

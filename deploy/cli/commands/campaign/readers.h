@@ -22,6 +22,7 @@ enum cli_reader {
 struct cli_readers {
     struct cli_list list; /* has the line of the last row, and its fault */
     json_t *columns;      /* the index for each name of a value; null if two columns have the name */
+    bool has_readings;    /* values may have a meaning beside their text */
     /* Private. */
     json_t *used;
     struct cli_reading *readings; /* by column */

@@ -36,7 +36,8 @@ void cli_mailing_write_head(const struct cli_mailing *m, bool stored, struct pr_
                   {CLI_TENANT, "tenant"}, {CLI_LIST, "list"},       {CLI_CLASS, "class"}};
     const struct cli *c = m->c;
     bool test = cli_has(c, CLI_TEST);
-    pr_json(out, J_OPEN_OBJECT(NULL), J_STR("syntax", "handlebars"), J_IF(!test, J_STR("campaign", c->args[0])),
+    pr_json(out, J_OPEN_OBJECT(NULL), J_STR("syntax", m->readers.has_readings ? HB_SYNTAX_WITH_CELLS : "handlebars"),
+            J_IF(!test, J_STR("campaign", c->args[0])),
             J_IF(!test, J_STR("notify", "never")), /* the events and the suppression list have the failures */
             J_IF(stored, J_STR("template", c->args[2] + strlen(CLI_STORED_TEMPLATE))),
             J_IF(!cli_has(c, CLI_CLASS), J_STR("class", test && m->posting.url == NULL ? "transactional" : "bulk")));
