@@ -22,6 +22,7 @@ grep -o '/[^ ]*' "$out.libraries" | sort -u | while read -r library; do
 done
 install -m 644 /etc/ssl/certs/ca-certificates.crt "$out/etc/ssl/certs/"
 install -D -m 644 {,"$out"}/usr/lib/locale/C.utf8/LC_CTYPE # the widths of characters in tables
+cp -a --parents /usr/lib/*-linux-gnu/gconv "$out" # iconv loads an encoding from there
 cp -a /usr/share/zoneinfo "$out/usr/share/"
 rm -rf "$out/usr/share/zoneinfo/localtime" "$out/usr/share/zoneinfo/posix" "$out/usr/share/zoneinfo/right"
 
