@@ -274,7 +274,7 @@ struct change {
     json_t *marks;               /* the time of each removal of the present address, by tenant and list */
     struct mail_suppression wish; /* of the present address; until_ms is the time that it lasts */
     struct pr_buf items, refused, lifted;
-    size_t n_changed, n_left, n_opt_outs, n_refused;
+    size_t n_changed, n_left, n_spared, n_opt_outs, n_refused;
     const char *fault; /* the first */
 };
 
@@ -454,7 +454,8 @@ static bool on_removable(void *data, const struct mail_suppression *found)
         meant = pr_slice_eq(e.tenant, c->wish.tenant) && pr_slice_ieq(e.list, c->wish.list);
     enum mail_authority over = authority_over(&e, c->authority, c->config->customers.self_service);
     if (!meant || is_spared(c, &e) || !pr_mail_suppression_yields(&e, over)) {
-        c->n_left += (of_tenant || e.tenant.len == 0) && (c->wish.list.len == 0 || e.list.len == 0 || pr_slice_ieq(e.list, c->wish.list));
+        size_t *count = is_spared(c, &e) ? &c->n_spared : &c->n_left;
+        *count += (of_tenant || e.tenant.len == 0) && (c->wish.list.len == 0 || e.list.len == 0 || pr_slice_ieq(e.list, c->wish.list));
         return true;
     }
     c->lifts_bounce |= over != c->authority;
@@ -623,6 +624,7 @@ static void change_list(struct node *n, uint32_t shard, const struct pr_http_req
     else
         pr_json(&out->body,
                 J_OBJECT(NULL, J_UINT("changed", c->n_changed), J_UINT("left", c->n_left),
+                         J_IF(c->n_spared > 0, J_UINT("spared", c->n_spared)),
                          J_IF(c->n_opt_outs > 0, J_UINT("opt_outs", c->n_opt_outs)),
                          J_IF(c->removes, J_ARRAY("entries", J_RAW(NULL, pr_buf_slice(&c->lifted)))),
                          J_BOOL("everywhere", is_everywhere(n, req, shard, c)),

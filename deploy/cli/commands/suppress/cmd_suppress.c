@@ -170,7 +170,7 @@ static int send_batch(struct changing *x)
         return CLI_OK;
     int code = cli_api_one(&x->api, "POST", PATH, x->body, &answer);
     x->changed += cli_api_num(answer, "changed");
-    x->left += cli_api_num(answer, "left");
+    x->left += cli_api_num(answer, "left") + cli_api_num(answer, "spared");
     x->opt_outs += cli_api_num(answer, "opt_outs");
     if (json_array_size(x->lifted) == 0)
         (void)json_array_extend(x->lifted, json_object_get(answer, "entries"));
