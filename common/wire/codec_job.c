@@ -98,6 +98,7 @@ static void credit_encode(struct wire_encoder *e, const struct wire_msg *m, Post
         p->items[i]->jobs_allowed = m->credit.items[i].jobs_allowed;
         p->items[i]->explained = m->credit.items[i].explained;
         p->items[i]->declined = m->credit.items[i].declined;
+        p->items[i]->has_rate = m->credit.items[i].has_rate;
     }
     put_sites(e, &m->credit, p);
     p->n_silences = m->credit.n_silences;
@@ -112,7 +113,8 @@ static int credit_decode(struct wire_decoder *d, const Postrider__Frame *frame, 
     for (size_t i = 0; i < p->n_items; i++) {
         const Postrider__CreditItem *it = p->items[i];
         WIRE_CHECK(it->destination.len >= 1 && it->destination.len <= DESTINATION_MAX, PR_EPARSE);
-        items[i] = (struct wire_credit_item){pb_slice(it->destination), pb_slice(it->pool), it->jobs_allowed, it->explained, it->declined};
+        items[i] = (struct wire_credit_item){pb_slice(it->destination), pb_slice(it->pool), it->jobs_allowed, it->explained, it->declined,
+                                             it->has_rate};
     }
     m->credit = (struct wire_credit){.shard = p->shard, .term = p->term, .items = items, .n = p->n_items};
     WIRE_TRY(get_sites(d, p, &m->credit));

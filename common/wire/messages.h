@@ -290,6 +290,7 @@ struct wire_credit_item {
     uint64_t jobs_allowed; /* total since this lane's HELLO to this shard and term, so repeated messages do no harm */
     bool explained;        /* the mail waits for a limit, a suspension, a back-off or the remote host */
     bool declined;         /* the lane can take none of the demand, so another should hear of it; not a new credit */
+    bool has_rate;         /* a rate limit applies to this mail, whether configured, learned or from a back-off */
 };
 /* The mail exchangers of a domain, for a shard that has asked, or has sent mail for it to another site. */
 struct wire_site {

@@ -295,7 +295,7 @@ bool dlv_lane_next_credit(struct dlv_lane *l, struct dlv_credit *ret)
     struct dlv_account *a = pr_list_entry(node, struct dlv_account, changed);
     a->allowed = a->next_allowed;
     *ret = (struct dlv_credit){a->shard->number, a->term, dlv_dest_name(a->dest), dlv_dest_pool(a->dest), a->allowed,
-                               a->explained, a->declines};
+                               a->explained, a->declines, a->dest->rate.count != 0};
     if (a->declines)
         a->declined = a->force = true;
     a->explained = a->declines = false;

@@ -348,7 +348,7 @@ struct dlv_credit {
     struct pr_slice destination, pool;
     uint64_t jobs_allowed;
     bool explained;
-    bool declined; /* see wire_credit_item */
+    bool declined, has_rate; /* see wire_credit_item */
 };
 bool dlv_lane_next_credit(struct dlv_lane *l, struct dlv_credit *ret);
 

@@ -12,6 +12,7 @@
 #include "common/sys/clock.h"
 #include "common/daemon/logfd.h"
 #include "common/wire/version.h"
+#include "scheduler/api/merge/merge.h"
 #include "scheduler/api/standing.h"
 #include "scheduler/member/level.h"
 #include "scheduler/state/metrics.h"
@@ -21,7 +22,7 @@ enum { SILENT_MS = 10000 };
 struct totals {
     uint64_t stored_bytes, dictionaries, dictionary_bytes;
     uint64_t messages, bytes, held, ready, inflight, scheduled, by_age[SM_AGES];
-    uint64_t bytes_by[SM_STATE_NR], ready_age_ms;
+    uint64_t bytes_by[SM_STATE_NR], ready_age_ms, unthrottled_age_ms;
     bool ready_to_commit;
 };
 
@@ -60,6 +61,7 @@ static void add_shard(struct totals *t, const struct sched_shard_view *v)
     t->messages += v->counters.messages;
     add_bytes(t, v);
     t->ready_age_ms = PR_MAX(t->ready_age_ms, v->ready_age_ms);
+    t->unthrottled_age_ms = PR_MAX(t->unthrottled_age_ms, v->unthrottled_age_ms);
     t->held += held;
     t->inflight += inflight;
     t->ready += ready;
@@ -247,6 +249,7 @@ void sched_node_collect_queue(struct node *n)
         pr_metric_set(n->metrics, SM_QUEUE_BY_AGE, i, 0, 0, (int64_t)t.by_age[i]);
     pr_metric_set(n->metrics, SM_QUEUE_OLDEST_AGE, SM_OLDEST_ANY, 0, 0, (int64_t)oldest_age_ms(n));
     pr_metric_set(n->metrics, SM_QUEUE_OLDEST_AGE, SM_OLDEST_READY, 0, 0, (int64_t)t.ready_age_ms);
+    pr_metric_set(n->metrics, SM_QUEUE_OLDEST_AGE, SM_OLDEST_UNTHROTTLED, 0, 0, (int64_t)t.unthrottled_age_ms);
     pr_metric_set(n->metrics, SM_LEASES, 0, 0, 0, (int64_t)t.inflight);
     pr_metric_set(n->metrics, SM_QUARANTINED, 0, 0, 0, (int64_t)quarantined(n));
     collect_raft(n);
@@ -331,6 +334,17 @@ void sched_api_status(void *data, const struct pr_http_request *req, struct pr_h
         pr_json(b, J_OBJECT("rollback", J_STR("to", n->first_config->rollback_to),
                             J_BOOL("possible", !sched_node_may_use(n, sched_level_ceiling(n->first_config) + 1))));
     pr_json(b, J_BOOL("cluster", n->join != NULL), J_BOOL("inbox", inbox), J_UINT("quarantined", quarantined(n)), J_CLOSE_OBJECT, J_END_LINE);
+}
+
+json_t *sched_api_own_status(struct node *n)
+{
+    struct pr_http_response answer = {0};
+    json_t *status = NULL;
+    sched_api_status(n, NULL, &answer);
+    sched_merge_add(&sched_merge_status, &status, n->node_id, pr_tree_parse(pr_buf_slice(&answer.body)));
+    sched_merge_finish(&sched_merge_status, status);
+    pr_buf_fini(&answer.body);
+    return status;
 }
 
 void sched_node_sample_flow(struct node *n)

@@ -68,6 +68,8 @@ void sched_api_livez(void *data, const struct pr_http_request *req, struct pr_ht
 void sched_api_readyz(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_startupz(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_status(void *data, const struct pr_http_request *req, struct pr_http_response *out);
+/* The status of the cluster without asking the other schedulers, whose own problems it lacks. Gives a reference. */
+struct json_t *sched_api_own_status(struct node *n);
 void sched_api_messages(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_message(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_content(void *data, const struct pr_http_request *req, struct pr_http_response *out);

@@ -13,6 +13,7 @@
 #include "common/sys/ip_text.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/destinations/path_metrics.h"
+#include "scheduler/api/merge/merge.h"
 #include "scheduler/events/webhooks/webhooks.h"
 #include "scheduler/reputation/reputation.h"
 
@@ -30,10 +31,18 @@ static bool may_see_tenants(struct node *n, const struct pr_http_request *req)
     return may;
 }
 
+static void collect_health(struct node *n)
+{
+    json_t *status = sched_api_own_status(n);
+    pr_metric_set(n->metrics, SM_HEALTHY, 0, 0, 0, strcmp(pr_tree_text(json_object_get(status, "health"), "state"), "good") == 0);
+    json_decref(status);
+}
+
 void sched_api_metrics(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct node *n = data;
     sched_node_collect_metrics(n);
+    collect_health(n);
     sched_consumers_metrics(n->consumers, pr_http_metrics_format(req), &out->body);
     sched_webhooks_metrics(n->webhooks, pr_http_metrics_format(req), &out->body);
     if (n->reputation != NULL)

@@ -32,6 +32,7 @@ struct gate_set {
     uint32_t n_shards, n_gates;
     pr_mono counted;
     struct gate_counts sums; /* of the round under way */
+    int64_t told_wants[PR_POOL_LABELS + 1];
     uint32_t counting, cursor; /* where it goes on: gate, and destination in it */
 };
 
@@ -475,13 +476,15 @@ int sched_gate_set_request(struct gate_set *s, const struct lane_facts *lane, co
     return 0;
 }
 
-static void tell_counts(const struct gate_set *s, const struct gate_counts *c)
+static void tell_counts(struct gate_set *s, const struct gate_counts *c)
 {
     pr_metric_set(s->metrics, SM_QUEUE_DESTINATIONS, 0, 0, 0, c->normal);
     pr_metric_set(s->metrics, SM_QUEUE_DESTINATIONS, 1, 0, 0, c->backoff);
     pr_metric_set(s->metrics, SM_QUEUE_DESTINATIONS, 2, 0, 0, c->suspended);
-    for (unsigned i = 0; i <= PR_POOL_LABELS; i++)
-        pr_metric_set(s->metrics, SM_WANTED_CONNECTIONS, i, 0, 0, c->wants[i]);
+    for (unsigned i = 0; i <= PR_POOL_LABELS; i++) { /* the shards add to it too */
+        pr_metric_add(s->metrics, SM_WANTED_CONNECTIONS, i, 0, 0, c->wants[i] - s->told_wants[i]);
+        s->told_wants[i] = c->wants[i];
+    }
     for (unsigned p = 0; p <= PR_PROVIDER_LABELS; p++) {
         for (unsigned i = 0; i < SM_LIMIT_NR; i++)
             pr_metric_set(s->metrics, SM_THROTTLED, i, p, 0, c->throttled[i][p]);

@@ -43,13 +43,17 @@ struct sched_group_info sched_group_rows(const struct sched *s, unsigned group)
 }
 
 /* Flows with work are in heaps, one for each tenant and class. */
-static uint64_t first_due(const struct dest *d)
+static void find_first_due(const struct sched *s, const struct dest *d, struct sched_backlog *b)
 {
-    uint64_t due = UINT64_MAX;
-    for (int c = 0; c < MAIL_CLASS_NR; c++)
-        for (const struct pr_list *it = d->classes[c].queues.next; it != &d->classes[c].queues; it = it->next)
-            due = PR_MIN(due, sched_campaigns_due(pr_list_entry(it, const struct queue, link)));
-    return due;
+    for (int c = 0; c < MAIL_CLASS_NR; c++) {
+        for (const struct pr_list *it = d->classes[c].queues.next; it != &d->classes[c].queues; it = it->next) {
+            const struct queue *q = pr_list_entry(it, const struct queue, link);
+            uint64_t due = sched_campaigns_due(q);
+            b->due_ms = PR_MIN(b->due_ms, due);
+            if (q->wallet == NULL && s->now.mono.ms >= d->rate_until.ms)
+                b->unthrottled_due_ms = PR_MIN(b->unthrottled_due_ms, due);
+        }
+    }
 }
 
 /* False if lanes give no credit because the host fails or an operator has suspended it. A shard that has not tried the
@@ -59,18 +63,27 @@ static bool is_served(const struct sched *s, const struct dest *d)
     return d->site_failures == 0 && (d->active > 0 || d->avail > 0 || pr_map_count(&s->lanes_by_id) == 0);
 }
 
-uint64_t sched_oldest_due(const struct sched *s, uint32_t *cursor, size_t max, sched_skip_fn skip, void *data)
+void sched_backlogs_each(const struct sched *s, uint32_t *cursor, size_t max, sched_backlog_fn fn, void *data)
 {
-    uint64_t due = UINT64_MAX;
     for (; max > 0 && *cursor < s->n_dests; max--, ++*cursor) {
         const struct dest *d = s->dests[*cursor];
-        uint64_t first = d != NULL && d->backlog > 0 && is_served(s, d) ? first_due(d) : UINT64_MAX;
-        if (first < due && !skip(data, &d->ref))
-            due = first;
+        if (d == NULL || d->backlog == 0)
+            continue;
+        struct sched_backlog b = {&d->ref, UINT64_MAX, UINT64_MAX};
+        if (is_served(s, d))
+            find_first_due(s, d, &b);
+        fn(data, &b);
     }
     if (*cursor >= s->n_dests)
         *cursor = 0;
-    return due;
+}
+
+void sched_dest_has_rate(struct sched *s, struct pr_now now, struct pr_slice destination, struct pr_slice pool)
+{
+    enum { RATE_KEPT_MS = 5 * 60 * 1000 }; /* while nothing moves, the watchdog asks the lanes each minute */
+    struct dest *d = sched_dest_find(s, destination, pool);
+    if (d != NULL)
+        d->rate_until = pr_mono_add(now.mono, RATE_KEPT_MS);
 }
 
 static void describe(const struct sched *s, const struct dest *d, struct sched_dest_info *ret)

@@ -202,6 +202,7 @@ struct dest {
     struct dest_demand *demand;
     struct dest_watch watch;
     struct dest_probe *probe; /* NULL until it is needed */
+    pr_mono rate_until;      /* see sched_dest_has_rate */
     pr_mono quiet_since;     /* since when the backlog has been lower than reported */
     struct pr_list dirty, quiet, waiting; /* waiting: for capacity, or for its next turn */
     struct pr_list flows;

@@ -408,11 +408,20 @@ size_t sched_tenant_list(const struct sched *s, size_t *cursor, struct sched_ten
 PR_MUST_USE int sched_dest_get(const struct sched *s, struct pr_slice destination, struct pr_slice pool,
                                struct sched_dest_info *ret);
 
-/* Due time of the mail that has waited longest although it could be sent, UINT64_MAX: there is none. Looks at up to
- * `max` destinations from *cursor on, which is 0 at first and after the last one. Leaves out destinations that no lane
- * serves although there are lanes (failing hosts), and those for which `skip` returns true. */
 typedef bool (*sched_skip_fn)(void *data, const struct sched_dest_ref *dest);
-uint64_t sched_oldest_due(const struct sched *s, uint32_t *cursor, size_t max, sched_skip_fn skip, void *data);
+
+/* Since when the mail has been due that has waited longest at a destination although it could be sent. UINT64_MAX: there
+ * is none, or no lane serves the destination although there are lanes (failing hosts). */
+struct sched_backlog {
+    const struct sched_dest_ref *dest;
+    uint64_t due_ms;
+    uint64_t unthrottled_due_ms; /* without mail under a rate limit or a quota */
+};
+typedef void (*sched_backlog_fn)(void *data, const struct sched_backlog *backlog);
+/* Calls fn for those with due mail among up to `max` destinations from *cursor on, which is 0 at first and after the last. */
+void sched_backlogs_each(const struct sched *s, uint32_t *cursor, size_t max, sched_backlog_fn fn, void *data);
+/* A lane says that the destination has a rate limit. That counts for some minutes, in which lanes repeat it. */
+void sched_dest_has_rate(struct sched *s, struct pr_now now, struct pr_slice destination, struct pr_slice pool);
 
 /* The waiting rows of all destinations of a group; this does not look at each destination. */
 struct sched_group_info {

@@ -60,17 +60,12 @@ static json_t *cluster_status(const struct notifier *x)
     return status;
 }
 
-/* The admin API may itself be what fails. This node knows the problems of all but the other schedulers. */
+/* The admin API may itself be what fails. */
 static json_t *own_status(struct node *n)
 {
-    struct pr_http_response answer = {0};
-    json_t *status = NULL;
     unsigned ticket = sched_replicas_enter(&n->replicas);
-    sched_api_status(n, NULL, &answer);
+    json_t *status = sched_api_own_status(n);
     sched_replicas_leave(&n->replicas, ticket);
-    sched_merge_add(&sched_merge_status, &status, n->node_id, pr_tree_parse(pr_buf_slice(&answer.body)));
-    sched_merge_finish(&sched_merge_status, status);
-    pr_buf_fini(&answer.body);
     return status;
 }
 

@@ -1,21 +1,30 @@
 #include "scheduler/shard/shard_stats.h"
 
 #include "common/daemon/daemon_metrics.h"
+#include "common/sys/clock.h"
 #include "scheduler/shard/cluster/shard_life.h"
 #include "scheduler/shard/cluster/shard_planner.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_parts.h"
+#include "scheduler/state/source_book.h"
 #include "scheduler/state/stop_book.h"
 #include "scheduler/storage/queue/dictionary_rows.h"
 
-enum { OLDEST_LOOKS = 4096, HEARD_MS = 2000, BEHIND_MAX = 1000, STUCK_MS = 5000 };
+enum { BACKLOG_LOOKS = 4096, HEARD_MS = 2000, BEHIND_MAX = 1000, STUCK_MS = 5000 };
+
+struct backlogs {
+    uint64_t due_ms, unthrottled_due_ms;
+    int64_t wanted[PR_POOL_LABELS + 1]; /* destinations without a deliverer, by pool label */
+};
 
 struct shard_stats {
     uint64_t told_released, told_written, told_prepared, told_snapshots[4]; /* values already added to the metrics */
     int64_t told_providers[PR_PROVIDER_LABELS + 1][2];                      /* the same for ready and scheduled */
     uint64_t by_age[SM_AGES], ready_age_ms, replay_from, replay_until;      /* for the view */
-    uint64_t oldest_due; /* among the destinations checked in this round */
-    uint32_t oldest_cursor;
+    uint64_t unthrottled_age_ms;
+    int64_t told_wanted[PR_POOL_LABELS + 1];
+    struct backlogs round; /* of the destinations before the cursor */
+    uint32_t cursor;
 };
 
 void sched_shard_note_replay(struct shard *s, uint64_t stored)
@@ -63,6 +72,7 @@ void sched_shard_update_view(struct shard *s)
     v.replay_until = s->stats->replay_until;
     memcpy(v.by_age, s->stats->by_age, sizeof v.by_age);
     v.ready_age_ms = s->leading ? s->stats->ready_age_ms : 0;
+    v.unthrottled_age_ms = s->leading ? s->stats->unthrottled_age_ms : 0;
     pthread_mutex_lock(&s->lock);
     s->view = v;
     pthread_mutex_unlock(&s->lock);
@@ -112,22 +122,61 @@ static void taken_over(struct shard *s)
     make_report(s);
 }
 
-static bool is_stopped(void *data, const struct sched_dest_ref *dest)
+static bool lacks_deliverer(const struct shard *s, struct pr_slice source_name)
+{
+    const struct pr_conf_source *source = pr_config_source_named(s->config, source_name);
+    if (source != NULL && source->nobody)
+        return false;
+    return sched_shard_next_deliverer(s, &(size_t){0}) == NULL ||
+           (source != NULL && s->o.sources != NULL &&
+            !sched_source_book_has(s->o.sources, source_name, pr_clock_now().mono));
+}
+
+static void add_backlog(void *data, const struct sched_backlog *b)
 {
     const struct shard *s = data;
-    return sched_stop_book_has(s->o.stops, s->config, dest->destination, dest->pool);
+    struct backlogs *sum = &s->stats->round;
+    bool unserved = lacks_deliverer(s, b->dest->pool);
+    if (!unserved && b->due_ms >= sum->due_ms && b->unthrottled_due_ms >= sum->unthrottled_due_ms)
+        return;
+    if (sched_stop_book_has(s->o.stops, s->config, b->dest->destination, b->dest->pool))
+        return;
+    sum->due_ms = PR_MIN(sum->due_ms, b->due_ms);
+    sum->unthrottled_due_ms = PR_MIN(sum->unthrottled_due_ms, b->unthrottled_due_ms);
+    if (unserved)
+        sum->wanted[pr_pool_label(s->config, s->o.metrics, b->dest->pool)]++;
+}
+
+/* The gates count the connections that deliverers ask for, so they miss the mail that has no deliverer. */
+static void tell_wanted(struct shard *s, const struct backlogs *sum)
+{
+    for (unsigned i = 0; i <= PR_POOL_LABELS; i++) {
+        pr_metric_add(s->o.metrics, SM_WANTED_CONNECTIONS, i, 0, 0, sum->wanted[i] - s->stats->told_wanted[i]);
+        s->stats->told_wanted[i] = sum->wanted[i];
+    }
 }
 
 /* Checks some thousand destinations a second, so with more of them the result is older. */
-static void look_for_oldest(struct shard *s)
+static void look_at_backlogs(struct shard *s)
 {
+    struct shard_stats *x = s->stats;
     uint64_t now_ms = sched_shard_now(s).wall.ms;
-    if (s->stats->oldest_cursor == 0)
-        s->stats->oldest_due = UINT64_MAX;
-    uint64_t due = sched_oldest_due(s->sched, &s->stats->oldest_cursor, OLDEST_LOOKS, is_stopped, s);
-    s->stats->oldest_due = PR_MIN(s->stats->oldest_due, due);
-    if (s->stats->oldest_cursor == 0)
-        s->stats->ready_age_ms = s->stats->oldest_due < now_ms ? now_ms - s->stats->oldest_due : 0;
+    if (x->cursor == 0)
+        x->round = (struct backlogs){.due_ms = UINT64_MAX, .unthrottled_due_ms = UINT64_MAX};
+    sched_backlogs_each(s->sched, &x->cursor, BACKLOG_LOOKS, add_backlog, s);
+    if (x->cursor != 0)
+        return;
+    x->ready_age_ms = now_ms - PR_MIN(x->round.due_ms, now_ms);
+    x->unthrottled_age_ms = now_ms - PR_MIN(x->round.unthrottled_due_ms, now_ms);
+    tell_wanted(s, &x->round);
+}
+
+static void on_credit(struct shard *s, const struct peer *from, const struct wire_credit *m)
+{
+    (void)from;
+    for (size_t i = 0; i < m->n; i++)
+        if (m->items[i].has_rate)
+            sched_dest_has_rate(s->sched, sched_shard_now(s), m->items[i].destination, m->items[i].pool);
 }
 
 _Static_assert((int)PR_PROVIDER_LABELS < (int)SCHED_GROUPS_MAX, "a group for each label");
@@ -162,7 +211,7 @@ static void watch(struct shard *s)
 {
     pr_fsm_by_age(s->fsm, sched_shard_now(s).wall.ms, sched_sm_age_below_ms, SM_AGES - 1, s->stats->by_age);
     if (s->leading)
-        look_for_oldest(s);
+        look_at_backlogs(s);
     sched_shard_update_view(s);
     if (s->leading)
         make_report(s);
@@ -170,5 +219,12 @@ static void watch(struct shard *s)
     tell_providers(s);
 }
 
+static void step_down(struct shard *s)
+{
+    tell_providers(s);
+    tell_wanted(s, &(struct backlogs){0});
+    s->stats->cursor = 0;
+}
+
 const struct shard_part sched_shard_stats_part = {SHARD_STATE(stats), .watch = watch, .taken_over = taken_over,
-                                                  .step_down = tell_providers};
+                                                  .step_down = step_down, .credit = on_credit};

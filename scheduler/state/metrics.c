@@ -14,7 +14,7 @@ static const double count_buckets[] = {1, 2, 4, 8, 16, 32, 64, 128, 256};
 
 static const char *const ages[] = {"lt_5m", "5m_1h", "1h_6h", "6h_24h", "1d_3d", "gt_3d", NULL};
 static const char *const states[] = {"ready", "scheduled", "inflight", "held", NULL};
-static const char *const oldest_states[] = {"ready", "any", NULL};
+static const char *const oldest_states[] = {"ready", "any", "unthrottled", NULL};
 static const char *const states_waiting[] = {"ready", "scheduled", NULL};
 static const char *const destination_states[] = {"active", "backoff", "suspended", NULL};
 static const char *const origins[] = {"smtp", "api", "dsn", NULL};
@@ -73,6 +73,7 @@ const uint64_t sched_sm_age_below_ms[SM_AGES - 1] = {HOURS(1) / 12, HOURS(1), HO
 static const struct pr_metric_def defs[SM_METRIC_NR] = {
     [SM_BUILD_INFO] = GAUGE("postrider_build_info", "Version, commit and role of this process.",
                             LABEL("version", pr_version_labels), LABEL("commit", commits), LABEL("role", node_roles)),
+    [SM_HEALTHY] = GAUGE("postrider_healthy", "1 while health is good as far as this scheduler knows; take the minimum over all.", NONE),
     [SM_QUEUE_MESSAGES] = GAUGE("postrider_queue_messages", "Messages in the queue by state.", LABEL("state", states)),
     [SM_QUEUE_STORED_BYTES] =
         GAUGE("postrider_queue_stored_bytes", "Content octets of the messages in the queue after compression.", NONE),
@@ -83,7 +84,7 @@ static const struct pr_metric_def defs[SM_METRIC_NR] = {
     [SM_QUEUE_OLDEST_AGE] =
         GAUGE_MS("postrider_queue_oldest_message_age_seconds",
                  "any: age of the oldest message. ready: time for which the longest waiting message that could be "
-                 "sent has been due.",
+                 "sent has been due. unthrottled: the same without mail under a rate limit or a quota.",
                  LABEL("state", oldest_states)),
     [SM_QUEUE_BY_AGE] = GAUGE("postrider_queue_messages_by_age",
                               "Messages in the queue by the time since they were received.", LABEL("age", ages)),

@@ -6,6 +6,7 @@
 
 enum sm_metric {
     SM_BUILD_INFO,
+    SM_HEALTHY,
     SM_QUEUE_MESSAGES,    /* enum sm_state */
     SM_QUEUE_BYTES,       /* enum sm_state */
     SM_QUEUE_STORED_BYTES,
@@ -90,7 +91,7 @@ enum sm_metric {
 };
 
 enum sm_state { SM_STATE_READY, SM_STATE_SCHEDULED, SM_STATE_INFLIGHT, SM_STATE_HELD, SM_STATE_NR };
-enum sm_oldest { SM_OLDEST_READY, SM_OLDEST_ANY };
+enum sm_oldest { SM_OLDEST_READY, SM_OLDEST_ANY, SM_OLDEST_UNTHROTTLED };
 enum sm_origin { SM_ORIGIN_SMTP, SM_ORIGIN_API, SM_ORIGIN_DSN, SM_ORIGIN_NR };
 enum sm_end { SM_END_DELIVERED, SM_END_BOUNCED, SM_END_EXPIRED, SM_END_DELETED, SM_END_DISCARDED };
 enum sm_dispatch { SM_DISPATCH_OK, SM_DISPATCH_RELEASED, SM_DISPATCH_RETURNED };

@@ -217,6 +217,7 @@ static void ev_watch(struct run *r)
         say(r, "stuck held=%" PRIu64, x.held);
 }
 
+static void ev_rate(struct run *r) { sched_dest_has_rate(r->sched, r->now, word(r, "dest"), PR_SLICE_LIT("default")); }
 static void ev_explained(struct run *r) { sched_watch_explained(r->sched, word(r, "dest"), PR_SLICE_LIT("default")); }
 
 static void ev_set(struct run *r)
@@ -324,7 +325,7 @@ static const struct {
     {"flush", ev_flush}, {"move", ev_move}, {"flow-gone", ev_flow_gone}, {"show-scans", ev_show_scans}, {"set", ev_set},
     {"stop", ev_stop}, {"gate", ev_gate}, {"limit", ev_limit}, {"gate-up", ev_gate_up}, {"want", ev_want},
     {"gate-flush", ev_gate_flush}, {"suspend", ev_suspend}, {"resume", ev_resume}, {"group", ev_group},
-    {"watch", ev_watch}, {"explained", ev_explained},
+    {"watch", ev_watch}, {"explained", ev_explained}, {"has-rate", ev_rate},
 };
 
 static void settle(struct run *r)
@@ -379,9 +380,18 @@ static void pass(struct run *r, uint64_t ms)
 }
 
 /* Group 1 is left out. */
-static bool on_skip(void *data, const struct sched_dest_ref *dest)
+struct oldest {
+    struct run *r;
+    uint64_t due, unthrottled_due;
+};
+
+static void on_backlog(void *data, const struct sched_backlog *b)
 {
-    return sched_says.group(data, dest->destination) == 1;
+    struct oldest *o = data;
+    if (sched_says.group(o->r, b->dest->destination) == 1)
+        return;
+    o->due = PR_MIN(o->due, b->due_ms);
+    o->unthrottled_due = PR_MIN(o->unthrottled_due, b->unthrottled_due_ms);
 }
 
 static void answer(struct run *r, struct pr_buf *out)
@@ -408,15 +418,14 @@ static void answer(struct run *r, struct pr_buf *out)
         pr_buf_printf(out, "ready=%" PRIu64 " scheduled=%" PRIu64, g.ready, g.scheduled);
     } else if (pr_slice_eq_str(r->words[0], "oldest")) {
         uint32_t cursor = 0;
-        uint64_t due = UINT64_MAX;
-        do {
-            uint64_t found = sched_oldest_due(r->sched, &cursor, 1, on_skip, r);
-            due = PR_MIN(due, found);
-        } while (cursor != 0);
-        if (due == UINT64_MAX)
+        struct oldest o = {r, UINT64_MAX, UINT64_MAX};
+        do
+            sched_backlogs_each(r->sched, &cursor, 1, on_backlog, &o);
+        while (cursor != 0);
+        if (o.due == UINT64_MAX)
             pr_buf_str(out, "none");
         else
-            pr_buf_printf(out, "due=%" PRIu64, since(due));
+            pr_buf_printf(out, "due=%" PRIu64 "%s", since(o.due), o.unthrottled_due == o.due ? "" : " throttled");
     } else if (pr_slice_eq_str(r->words[0], "path")) {
         if (sched_gate_path_get(r->gate, r->now, text_or(r, "dest", "a.example"), PR_SLICE_LIT("default"), &p) != 0)
             pr_buf_str(out, "unknown");

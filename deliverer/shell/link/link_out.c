@@ -172,7 +172,7 @@ static void flush_credits(struct dlv_worker *w)
         }
         m.credit.shard = c.shard;
         m.credit.term = c.term;
-        items[m.credit.n++] = (struct wire_credit_item){c.destination, c.pool, c.jobs_allowed, c.explained, c.declined};
+        items[m.credit.n++] = (struct wire_credit_item){c.destination, c.pool, c.jobs_allowed, c.explained, c.declined, c.has_rate};
     }
     if (m.credit.n > 0)
         dlv_link_send(dlv_link_leader(w, m.credit.shard), false, &m);
