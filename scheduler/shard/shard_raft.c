@@ -3,6 +3,7 @@
 
 #include "common/base/plant.h"
 #include "common/net/problems.h"
+#include "common/sys/clock.h"
 #include "scheduler/shard/limits/shard_quota.h"
 #include "scheduler/shard/limits/shard_walls.h"
 #include "scheduler/shard/shard_batch.h"
@@ -16,12 +17,15 @@
 #include "scheduler/storage/raftlog/disk_writes.h"
 
 enum { HUNG_MS = 10000, PROBLEM_MS = 3000 };
+enum { FLAPPING_ELECTIONS = 4, FLAPPING_MINUTES = 15, FLAPPING_PROBLEM_MS = 5 * 60 * 1000 };
 
 struct shard_raft {
     struct raft_link link, bulk;
     struct pr_buf log_dir, flush_dir;
     struct disk_writes writes;
     _Atomic bool muted;
+    uint64_t elections;
+    pr_mono elected_at[FLAPPING_ELECTIONS]; /* the latest is last */
 };
 
 uint64_t sched_shard_write_ms(const struct shard *s) { return pr_disk_writes_oldest_ms(&s->host->writes); }
@@ -172,9 +176,27 @@ void sched_shard_on_peer(struct shard *s, const struct pr_peer_frame *f)
         pr_raft_host_receive(s->raft, replica, f->bytes);
 }
 
-/* A muted replica is named by the node's watch, which needs better peers for that. */
+/* The node's watch names a scheduler only if it is slower than most, so it misses two of three that stall. */
+static void watch_elections(struct shard *s)
+{
+    struct shard_raft *x = s->host;
+    if (s->view.raft.elections == x->elections)
+        return;
+    const pr_mono now = pr_clock_now().mono;
+    x->elections = s->view.raft.elections;
+    memmove(x->elected_at, x->elected_at + 1, sizeof x->elected_at - sizeof *x->elected_at);
+    x->elected_at[FLAPPING_ELECTIONS - 1] = now;
+    if (x->elected_at[0].ms != 0 && pr_mono_since(now, x->elected_at[0]) < (uint64_t)FLAPPING_MINUTES * 60 * 1000)
+        pr_problem(s->o.log, PR_PROBLEM_LEADER_FLAPPING, PR_SLICE_LIT("elections"), FLAPPING_PROBLEM_MS,
+                   "Shard %u has lost its leader %d times within %d minutes, and its mail waits each time. Check the "
+                   "schedulers for crashes, CPU limits, slow disks and packet loss.",
+                   s->o.id, FLAPPING_ELECTIONS, FLAPPING_MINUTES);
+}
+
 static void watch(struct shard *s)
 {
+    watch_elections(s);
+    /* A muted replica is named by the node's watch, which needs better peers for that. */
     if (!s->host->muted && sched_shard_write_ms(s) >= HUNG_MS)
         pr_problem(s->o.log, PR_PROBLEM_SCHEDULER_SLOW, PR_SLICE_LIT("disk"), PROBLEM_MS,
                    "A write to %s has not finished for over %d seconds, so this scheduler stores no mail. Check that disk.",

@@ -69,6 +69,7 @@ static void on_barrier(struct raft_barrier *req, int status)
     if (status != 0 || h->stopping || h->dead || raft_state(&h->raft) != RAFT_LEADER || !pr_raft_repair_may_serve(h))
         return;
     h->led_term = raft_current_term(&h->raft);
+    pr_raft_net_note_term(h, h->led_term);
     h->calls++;
     h->callbacks.on_leader(h->callbacks.data, h->led_term);
     h->calls--;

@@ -200,6 +200,7 @@ struct pr_raft_host_stats {
     uint64_t last_term;    /* of the last entry in the log, or in the state if that is later */
     uint64_t group_commit; /* commit index of the group as the leader reports it; commit_index is limited by this node's own log */
     uint64_t unled_ms;     /* since the last message from a leader; 0 on the leader; UINT64_MAX: there was none */
+    uint64_t elections;    /* leaderships seen after the first, except those that a leader has transferred */
     uint64_t log_bytes; /* entries kept in memory */
     uint64_t appended_bytes, flushes, snapshots, snapshots_failed;
     uint64_t inflight_bytes;

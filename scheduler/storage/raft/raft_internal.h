@@ -182,6 +182,8 @@ struct raft_host {
     bool barrier_open; /* a barrier is on its way */
     uint64_t led_term; /* announced by on_leader, 0 when not */
     uint64_t led_ms;   /* time of the last message from a leader of the present term */
+    uint64_t seen_term;     /* the latest that has had a leader */
+    uint64_t transfer_term; /* the latest that a leader has asked for */
     uint64_t led_commit; /* highest index that a leader has called committed; we may not have it yet */
     uint64_t turn_ms;  /* time of the last turn of the loop */
     bool reading;      /* after a pause: waiting messages are read before libraft checks its timeouts */
@@ -257,6 +259,8 @@ void pr_raft_net_complete_sends(struct raft_host *h, int status);
 /* Passes the message to libraft, which then owns it. */
 void pr_raft_net_give(struct raft_host *h, struct raft_message *m);
 /* NULL if the node is no member and all places are taken. */
+/* This term has a leader. */
+void pr_raft_net_note_term(struct raft_host *h, uint64_t term);
 struct raft_peer *pr_raft_net_peer(struct raft_host *h, uint64_t node);
 uint64_t pr_raft_net_silence_ms(struct raft_host *h, uint64_t node);
 

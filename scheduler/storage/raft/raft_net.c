@@ -295,12 +295,19 @@ static bool is_stale_rejection(const struct raft_host *h, const struct raft_mess
     return r->rejected > 0 && r->term == h->raft.current_term && r->rejected <= pr_raft_members_match(h, m->server_id);
 }
 
+void pr_raft_net_note_term(struct raft_host *h, uint64_t term)
+{
+    h->stats.elections += h->seen_term != 0 && term > h->seen_term && term != h->transfer_term;
+    h->seen_term = PR_MAX(h->seen_term, term);
+}
+
 static void note_leader(struct raft_host *h, uint64_t term, uint64_t commit)
 {
     if (term < h->raft.current_term)
         return;
     h->led_ms = uv_now(h->loop);
     h->led_commit = PR_MAX(h->led_commit, commit);
+    pr_raft_net_note_term(h, term);
 }
 
 /* A node must refuse its vote for one election timeout after it heard from a leader (Raft paper, long version, 4.2.3).
@@ -333,6 +340,8 @@ static bool change_own_role(struct raft_host *h, int from, int to)
 static void give_vote_request(struct raft_host *h, struct raft_message *m)
 {
     bool learner = change_own_role(h, RAFT_STANDBY, RAFT_VOTER);
+    if (m->request_vote.disrupt_leader)
+        h->transfer_term = m->request_vote.term;
     check_silence(h, &m->request_vote);
     pr_raft_net_give(h, m);
     if (learner)
@@ -381,8 +390,11 @@ void pr_raft_host_receive(struct raft_host *h, uint64_t from_node, struct pr_sli
     case RAFT_REQUEST_VOTE:
         give_vote_request(h, &m);
         break;
-    case RAFT_REQUEST_VOTE_RESULT:
     case RAFT_TIMEOUT_NOW:
+        h->transfer_term = m.timeout_now.term + 1;
+        pr_raft_net_give(h, &m);
+        break;
+    case RAFT_REQUEST_VOTE_RESULT:
         pr_raft_net_give(h, &m);
         break;
     }
