@@ -76,7 +76,7 @@ pr_layer(deliverer_local deliverer/local base sys mail rewrite conf client table
 pr_layer(deliverer_core deliverer/core base mail smtp tls_policy deliverer_client)
 pr_layer(deliverer_nexthop deliverer/nexthop base json sys mail conf dns client net table tls_policy wire deliverer_core dep_jansson dep_openssl)
 pr_layer(deliverer_shell deliverer/shell base customers sys mail mime feedback dkim auth conf mailauth dns net table checks http bus smtp daemon tls_policy wire
-         pack notes link replies deliverer_agent deliverer_client deliverer_core deliverer_nexthop)
+         pack notes link replies sender client deliverer_agent deliverer_client deliverer_core deliverer_nexthop dep_curl)
 pr_layer(ingress_core ingress/core base customers mail mime rewrite smtp)
 pr_layer(ingress_dialects ingress/dialects base json mail mime customers formats dep_jansson dep_zlib)
 pr_layer(ingress_inject ingress/inject base json handlebars mail mime feedback auth conf smtp ingress_core ingress_dialects dep_jansson)
