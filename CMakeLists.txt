@@ -86,10 +86,11 @@ pr_layer(ingress_shell ingress/shell base customers sys mail mime feedback dkim 
          pack notes link sender json client join deliverer_client ingress_core ingress_dialects ingress_inject ingress_protocol ingress_cluster)
 pr_layer(scheduler_gate scheduler/gate base smtp)
 pr_layer(scheduler_core scheduler/core base mail scheduler_gate)
+pr_layer(scheduler_objective scheduler/objective base mail)
 pr_layer(scheduler_state scheduler/state base customers master net dep_openssl sys mail rewrite conf table bus smtp daemon wire store queue scheduler_core dep_glib)
 pr_layer(scheduler_member scheduler/member base sys conf net bus join daemon wire raft)
 pr_layer(scheduler_shard scheduler/shard base event_index customers sys mail mime dsn conf net bus daemon tls_policy wire store queue raftlog raft scheduler_gate scheduler_core
-         pack scheduler_state scheduler_member dep_zlib)
+         pack scheduler_objective scheduler_state scheduler_member dep_zlib)
 pr_layer(scheduler_events scheduler/events base event_index customers sys mail mime conf dns client net wire queue replies formats scheduler_state scheduler_shard
          dep_uv dep_zlib dep_openssl dep_curl dep_rdkafka)
 pr_layer(scheduler_erasure scheduler/erasure base sys mail conf net pack wire store queue replies scheduler_state scheduler_member scheduler_shard scheduler_events)
@@ -110,7 +111,7 @@ pr_layer(scheduler_bus scheduler/bus base sys conf net bus daemon wire scheduler
 pr_layer(scheduler_merge scheduler/api/merge base json dep_jansson)
 pr_layer(scheduler_operations scheduler/api/operations base json client http wire scheduler_merge dep_jansson)
 pr_layer(scheduler_api scheduler/api base backup formats scheduler_backup json scheduler_merge scheduler_operations event_index scheduler_reputation scheduler_domains domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_gate scheduler_core scheduler_state scheduler_member
-         pack scheduler_shard scheduler_events scheduler_erasure scheduler_stats_core scheduler_stats scheduler_bus auth handlebars dep_curl dep_jansson)
+         pack scheduler_objective scheduler_shard scheduler_events scheduler_erasure scheduler_stats_core scheduler_stats scheduler_bus auth handlebars dep_curl dep_jansson)
 pr_layer(scheduler_node scheduler/node base backup scheduler_backup scheduler_removal scheduler_reputation master queue http scheduler_domains customers sys bus join conf client net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
          scheduler_core scheduler_erasure scheduler_journal scheduler_stats scheduler_bus scheduler_api scheduler_merge json dep_curl dep_jansson)
 

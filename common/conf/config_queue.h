@@ -46,6 +46,8 @@ struct pr_conf_queue {
     size_t n_retry;
     uint64_t retry_transactional_ms; /* 0: none */
     unsigned retry_jitter_percent;
+    uint64_t objective_within_ms;
+    unsigned objective_share; /* in hundredths of a percent */
     uint64_t hold_time_ms; /* time after which the leases of a silent deliverer end */
     uint64_t free_space_low, free_space_floor; /* below low: refuse mail (452); below floor: stop in an orderly way */
     uint64_t memtable_bytes, cache_bytes; /* for the whole node */

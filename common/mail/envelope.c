@@ -8,7 +8,7 @@
 #include "common/base/scan.h"
 #include "common/mail/address.h"
 
-const char *const pr_mail_class_names[MAIL_CLASS_NR] = {
+const char *const pr_mail_class_names[MAIL_CLASS_NR + 1] = {
     [MAIL_CLASS_TRANSACTIONAL] = "transactional",
     [MAIL_CLASS_NORMAL] = "normal",
     [MAIL_CLASS_BULK] = "bulk",

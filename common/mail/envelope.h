@@ -172,7 +172,7 @@ struct pr_arena;
 void pr_mail_envelope_group(struct mail_envelope *e, const struct mail_rcpt *rcpts, size_t n,
                             struct pr_slice default_domain, struct pr_arena *arena);
 
-extern const char *const pr_mail_class_names[MAIL_CLASS_NR];
+extern const char *const pr_mail_class_names[MAIL_CLASS_NR + 1]; /* ends with NULL */
 /* Whatever the case of the letters; MAIL_CLASS_NR: there is none. */
 enum mail_class pr_mail_class_named(struct pr_slice name);
 

@@ -12,6 +12,8 @@
 
 const char *const pr_problem_kinds[PR_PROBLEM_KIND_NR + 1] = {
     [PR_PROBLEM_MAIL_STUCK] = "mail_stuck",
+    [PR_PROBLEM_MAIL_LATE] = "mail_late",
+    [PR_PROBLEM_APPLICATION_REFUSED] = "application_refused",
     [PR_PROBLEM_NO_DELIVERY] = "no_delivery",
     [PR_PROBLEM_MAIL_REFUSED] = "mail_refused",
     [PR_PROBLEM_DELIVERY_PAUSED] = "delivery_paused",
@@ -64,6 +66,8 @@ const char *const pr_problem_kinds[PR_PROBLEM_KIND_NR + 1] = {
 
 static const char *const runbooks[PR_PROBLEM_KIND_NR] = {
     [PR_PROBLEM_MAIL_STUCK] = "docs/runbooks.md#mail-is-stuck",
+    [PR_PROBLEM_MAIL_LATE] = "docs/runbooks.md#transactional-mail-is-late",
+    [PR_PROBLEM_APPLICATION_REFUSED] = "docs/runbooks.md#an-application-is-refused",
     [PR_PROBLEM_NO_DELIVERY] = "docs/runbooks.md#nothing-is-delivered",
     [PR_PROBLEM_MAIL_REFUSED] = "docs/runbooks.md#a-destination-refuses-all-mail",
     [PR_PROBLEM_DELIVERY_PAUSED] = "docs/runbooks.md#delivery-is-paused",

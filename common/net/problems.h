@@ -15,6 +15,8 @@
 /* Each has a section in docs/runbooks.md. The names travel on the bus, the numbers do not. */
 enum pr_problem_kind {
     PR_PROBLEM_MAIL_STUCK,
+    PR_PROBLEM_MAIL_LATE,
+    PR_PROBLEM_APPLICATION_REFUSED,
     PR_PROBLEM_NO_DELIVERY,
     PR_PROBLEM_MAIL_REFUSED,
     PR_PROBLEM_DELIVERY_PAUSED,

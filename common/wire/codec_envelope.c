@@ -46,6 +46,11 @@ bool pr_wire_envelope_may_be_timed(struct pr_slice in)
     return pr_slice_find_slice(in, PR_SLICE_LIT("\x82\x32")) != SIZE_MAX; /* the key of field 800 */
 }
 
+bool pr_wire_envelope_has_sender(struct pr_slice in)
+{
+    return pr_slice_starts(in, PR_SLICE_LIT("\x0a")); /* the key of field 1, which comes first unless it is empty */
+}
+
 void pr_wire_envelope_encode(const struct mail_envelope *e, struct pr_buf *out)
 {
     Postrider__Envelope p = POSTRIDER__ENVELOPE__INIT;

@@ -6,5 +6,6 @@
 
 /* False: the encoded envelope has no times, no lifetime and no priority. True: decode it to find out. */
 bool pr_wire_envelope_may_be_timed(struct pr_slice in);
+bool pr_wire_envelope_has_sender(struct pr_slice in);
 
 #endif

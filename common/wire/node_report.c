@@ -15,6 +15,10 @@ static void put_shard(struct pr_arena *arena, const struct wire_shard_report *s,
     p->may_seal = s->may_seal;
     p->may_retire = s->may_retire;
     p->changing = s->changing;
+    p->n_on_time = p->n_late = MAIL_PERIOD_NR;
+    p->on_time = (uint64_t *)(uintptr_t)s->timeliness.on_time;
+    p->late = (uint64_t *)(uintptr_t)s->timeliness.late;
+    p->late_waiting = s->timeliness.waiting;
     p->n_replicas = s->n;
     p->replicas = PB_ARRAY(arena, Postrider__ReplicaReport, postrider__replica_report__init, s->n);
     for (size_t i = 0; i < s->n; i++) {
@@ -83,6 +87,11 @@ static int get_shard(const Postrider__ShardReport *p, struct wire_shard_report *
                                       .may_retire = p->may_retire,
                                       .changing = p->changing,
                                       .n = p->n_replicas};
+    ret->timeliness.waiting = p->late_waiting;
+    for (size_t i = 0; i < MAIL_PERIOD_NR && i < p->n_on_time && i < p->n_late; i++) {
+        ret->timeliness.on_time[i] = p->on_time[i];
+        ret->timeliness.late[i] = p->late[i];
+    }
     for (size_t i = 0; i < p->n_replicas; i++) {
         const Postrider__ReplicaReport *x = p->replicas[i];
         ret->replicas[i] = (struct wire_replica_report){x->id, x->votes, x->heard, x->current};

@@ -4,6 +4,7 @@
 #ifndef PR_WIRE_NODE_REPORT_H
 #define PR_WIRE_NODE_REPORT_H
 
+#include "common/mail/timeliness.h"
 #include "common/wire/cluster.h"
 
 enum { WIRE_TO_KEYRING = 0xfffe }; /* like WIRE_TO_NODE, for master keys (common/customers/master_key.h) */
@@ -22,6 +23,7 @@ struct wire_shard_report {
     uint64_t term;
     uint64_t revision; /* of the record that it has applied */
     uint64_t messages, bytes;
+    struct mail_timeliness timeliness;
     bool may_seal, may_retire;                              /* scheduler/shard/cluster/shard_life.c */
     bool changing;                                          /* a change of its members is not committed yet */
     struct wire_replica_report replicas[WIRE_REPLICAS_MAX]; /* of shard 0: the voters */

@@ -132,6 +132,12 @@ struct wire_waiting {
     struct pr_slice page; /* scheduler/stats/waiting.h */
 };
 
+/* scheduler/objective: deadlines.h and tally.h */
+struct wire_objective {
+    uint64_t counted_s, minute;
+    struct wire_numbers on_time, late;
+};
+
 /* What a shard has had of a campaign: scheduler/storage/queue/campaigns/campaign_rows.h. */
 struct wire_campaign {
     uint64_t first_ms, last_ms;    /* when messages were accepted */
@@ -168,6 +174,7 @@ struct wire_hours {
     X(fence, wire_fence)                                                                                               \
     X(writer, wire_writer)                                                                                             \
     X(backup, wire_backup)                                                                                             \
+    X(objective, wire_objective)                                                                                       \
     X(outages, wire_outages)                                                                                           \
     X(waiting, wire_waiting)
 

@@ -2,6 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/link/customers_lane.h"
+#include "common/mail/envelope.h"
 #include "common/net/bus/bus.h"
 #include "common/daemon/daemon_metrics.h"
 #include "common/wire/messages.h"
@@ -60,8 +61,10 @@ static const struct pr_metric_def defs[DM_METRIC_NR] = {
     [DM_ATTEMPT_DURATION] =
         HISTOGRAM_OF_MESSAGES("postrider_delivery_attempt_duration_seconds", "Duration of an attempt on a connection.",
                               attempt_buckets, LABEL("result", results)),
-    [DM_LATENCY] = HISTOGRAM_OF_MESSAGES("postrider_delivery_latency_seconds", "From reception to delivery.",
+    [DM_LATENCY] = HISTOGRAM_OF_MESSAGES("postrider_delivery_latency_seconds", "From reception, or the scheduled time, to delivery.",
                                          latency_buckets, PR_LABEL_PROVIDER),
+    [DM_CLASS_LATENCY] = HISTOGRAM_OF_MESSAGES("postrider_delivery_class_latency_seconds", "The same by class; it lacks the mail that still waits.",
+                                               latency_buckets, LABEL("class", pr_mail_class_names)),
     [DM_ATTEMPTS] =
         HISTOGRAM("postrider_delivery_attempts_per_message", "Attempts up to the delivery.", attempts_buckets, 1, NONE),
     [DM_CONNECTIONS] = GAUGE("postrider_delivery_connections", "Connections to remote hosts by state.",

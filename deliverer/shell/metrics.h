@@ -10,6 +10,7 @@ enum dm_metric {
     DM_RESPONSES,         /* provider, dlv_dm_response() */
     DM_ATTEMPT_DURATION,  /* enum dm_result; microseconds */
     DM_LATENCY,           /* provider; microseconds */
+    DM_CLASS_LATENCY,     /* enum mail_class; microseconds */
     DM_ATTEMPTS,
     DM_CONNECTIONS,       /* provider, enum dm_conn */
     DM_CAPACITY,          /* source_pool */

@@ -4,6 +4,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/delivery/pool_relay.h"
 #include "common/delivery/replies/provider.h"
+#include "common/mail/timeliness.h"
 #include "common/net/causes.h"
 #include "deliverer/nexthop/published.h"
 #include "deliverer/shell/report.h"
@@ -231,7 +232,10 @@ void dlv_report_delivery(struct dlv_worker *w, const struct job *job)
     pr_metric_observe_for(w->node->metrics, DM_ATTEMPT_DURATION, result, 0, 0, (uint64_t)job->duration_ms * 1000, id, wall);
     if (delivered) {
         unsigned provider = provider_of_job(w, job, MAIL_OUTCOME_DELIVERED);
-        pr_metric_observe_for(w->node->metrics, DM_LATENCY, provider, 0, 0, delay_ms * 1000, id, wall);
+        uint64_t due = PR_MAX(arrival, job->envelope.timing.release.ms), latency_us = (wall - PR_MIN(wall, due)) * 1000;
+        pr_metric_observe_for(w->node->metrics, DM_LATENCY, provider, 0, 0, latency_us, id, wall);
+        unsigned class_ = mail_class_counted(job->envelope.class_, job->envelope.sender.len > 0);
+        pr_metric_observe_for(w->node->metrics, DM_CLASS_LATENCY, class_, 0, 0, latency_us, id, wall);
         pr_metric_observe(w->node->metrics, DM_ATTEMPTS, 0, 0, 0, job->attempt);
     }
 }

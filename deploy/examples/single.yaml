@@ -187,6 +187,10 @@ queue:
   # retry_transactional: 1m
   # When a deliverer stops responding, its messages are given to another one after this time.
   # hold_time: 15m
+  # How soon transactional mail should arrive. Missing it by far is a problem in `postrider status`.
+  # objective:
+    # within: 10s
+    # share: 99%
   # Free space on the volume of data_dir. Below low, new mail is refused (452); below floor, the scheduler stops.
   free_space:
     # low: 1GiB

@@ -13,6 +13,7 @@
 #include "common/daemon/logfd.h"
 #include "common/wire/version.h"
 #include "scheduler/api/merge/merge.h"
+#include "scheduler/api/objective/objective.h"
 #include "scheduler/api/standing.h"
 #include "scheduler/member/level.h"
 #include "scheduler/state/metrics.h"
@@ -21,6 +22,7 @@ enum { SILENT_MS = 10000 };
 
 struct totals {
     uint64_t stored_bytes, dictionaries, dictionary_bytes;
+    uint64_t oldest_due_ms;
     uint64_t messages, bytes, held, ready, inflight, scheduled, by_age[SM_AGES];
     uint64_t bytes_by[SM_STATE_NR], ready_age_ms, unthrottled_age_ms;
     bool ready_to_commit;
@@ -62,6 +64,8 @@ static void add_shard(struct totals *t, const struct sched_shard_view *v)
     add_bytes(t, v);
     t->ready_age_ms = PR_MAX(t->ready_age_ms, v->ready_age_ms);
     t->unthrottled_age_ms = PR_MAX(t->unthrottled_age_ms, v->unthrottled_age_ms);
+    for (size_t i = 0; i < MAIL_CLASS_NR; i++)
+        t->oldest_due_ms = PR_MAX(t->oldest_due_ms, v->oldest_due_ms[i]);
     t->held += held;
     t->inflight += inflight;
     t->ready += ready;
@@ -260,6 +264,7 @@ void sched_node_collect_metrics(struct node *n)
 {
     uint64_t lines[PR_LOG_LEVEL_NR], dropped;
     sched_node_collect_queue(n);
+    sched_objective_metrics(n);
     pr_metric_set(n->metrics, SM_CONFIG_RELOADS, 0, 0, 0, (int64_t)pr_daemon_reloads(n->daemon));
     pr_metric_set(n->metrics, SM_CONFIG_RELOADS, 1, 0, 0, (int64_t)pr_daemon_reload_failures(n->daemon));
     pr_daemon_bus_metrics(n->bus_ctx, n->metrics, SM_BUS_REFUSED);
@@ -321,9 +326,10 @@ void sched_api_status(void *data, const struct pr_http_request *req, struct pr_h
     write_copies(n, b);
     pr_json(b,
             J_OBJECT("queue", J_UINT("ready", t.ready), J_UINT("scheduled", t.scheduled), J_UINT("inflight", t.inflight),
-                     J_UINT("held", t.held), J_UINT("messages", t.messages), J_UINT("bytes", t.bytes), J_UINT("due_ms", t.ready_age_ms),
+                     J_UINT("held", t.held), J_UINT("messages", t.messages), J_UINT("bytes", t.bytes), J_UINT("due_ms", t.oldest_due_ms),
                      J_UINT("stored_bytes", t.stored_bytes), J_UINT("dictionaries", t.dictionaries)),
             J_UINT("commit_us", atomic_load(&n->commit_us)));
+    sched_objective_write(n, b);
     write_peers(n, b);
     pr_json(b, J_KEY(PR_SLICE_LIT("problems")));
     sched_api_write_problems(n, b);

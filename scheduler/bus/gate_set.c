@@ -261,10 +261,9 @@ static void count_path(void *data, const struct gate_path_info *p)
     struct gate_counts *c = &s->sums;
     if (sched_bus_path_is_idle(p))
         return;
-    bool suspended = p->stopped || p->state == GATE_SUSPENDED;
-    c->normal += p->state == GATE_NORMAL && !suspended;
-    c->suspended += suspended;
-    c->backoff += p->state != GATE_NORMAL && !suspended;
+    c->normal += p->state == GATE_NORMAL && !p->stopped;
+    c->suspended += p->stopped;
+    c->backoff += p->state != GATE_NORMAL && !p->stopped;
     uint32_t wants = PR_MIN(p->wants, p->window);
     if (wants > 0)
         c->wants[pr_pool_label(s->config, s->metrics, p->pool)] += wants;

@@ -24,6 +24,16 @@ function drawProblems(list) {
 const atLeast = (n, text, unit) => n > 0 ? [`≥ ${text}`, unit] : ['Unknown'];
 const exactly = (n, text, unit) => [text, unit];
 
+/* The share is rounded down, so that a missed objective never looks met. */
+function objectiveTile(o) {
+  if (!o) return tile('On time', ['Unknown']);
+  const count = period => period.on_time + period.late, name = count(o.hour) ? 'hour' : 'day', all = count(o[name]);
+  const share = all ? [String(Math.floor(10000 * o[name].on_time / all) / 100), '%'] : ['–'];
+  const note = o.waiting ? `${number(o.waiting)} transactional still waiting`
+    : all ? `transactional within ${span(o.within_ms)}, last ${name}` : 'no transactional mail';
+  return tile('On time', share, note, null, o.problem ? 'red' : null);
+}
+
 function drawStrip(status, flow) {
   const { health: { reason: trouble }, queue, commit_us } = status, { rates } = flow;
   const tried = rates.delivered + rates.deferred + rates.failed;
@@ -37,7 +47,8 @@ function drawStrip(status, flow) {
     tile('Delivered', flowing(rates.delivered, rate(rates.delivered), '/s'), unknown ? '' : `${part('failed')}% bounced`),
     tile('Deferred', unknown ? ['Unknown'] : [part('deferred'), '%'], 'of delivery attempts', '#/events'),
     tile('In the queue', queued(queue.messages, number(queue.messages)), lack || `${bytes(queue.bytes)}${held > 0 ? `, ${number(held)} held` : ''}`, '#/messages'),
-    tile('Due now', queued(going, number(going)), due >= 1000 ? `longest wait ${amount(due).join(' ')}` : lack ? '' : 'none overdue'));
+    tile('Due now', queued(going, number(going)), due >= 1000 ? `longest wait ${amount(due).join(' ')}` : lack ? '' : 'none overdue'),
+    objectiveTile(status.objective));
 }
 
 /* "Good" would be a lie: nobody has said so since. */

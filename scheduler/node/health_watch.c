@@ -7,6 +7,7 @@
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
 #include "scheduler/api/limit_rows.h"
+#include "scheduler/api/objective/objective.h"
 #include "scheduler/core/message_times.h"
 #include "scheduler/state/stop_book.h"
 
@@ -97,6 +98,7 @@ void sched_health_watch(struct node *n)
     watch_start(n, "ingress");
     watch_start(n, "deliverer");
     sched_consumers_each(n->consumers, watch_consumer, n->log);
+    sched_objective_watch(n);
     struct cluster_map *map = sched_node_cluster(n);
     bool should_tolerate_loss =
         map != NULL && map->c.n >= TOLERANT_MEMBERS && pr_clock_now().wall.ms >= n->started_ms + SOURCE_LEARN_MS;

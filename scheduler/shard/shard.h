@@ -133,6 +133,8 @@ struct sched_shard_view {
     uint64_t by_age[SM_AGES];           /* number of messages; at most a second old */
     uint64_t ready_age_ms;              /* how long the oldest message that could be sent has been due */
     uint64_t unthrottled_age_ms;        /* the same without mail under a rate limit or a quota */
+    uint64_t late[MAIL_CLASS_NR];       /* waiting messages that have missed the objective */
+    uint64_t oldest_due_ms[MAIL_CLASS_NR]; /* how long the oldest one has been due, whatever it waits for */
     uint64_t replay_from, replay_until; /* log entries that had to be applied again at start: after the first number, up to the second */
 };
 uint64_t sched_shard_holder(struct pr_slice node, uint32_t lane);

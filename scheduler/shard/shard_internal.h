@@ -80,6 +80,7 @@ struct shard {
     struct shard_members *members;
     struct shard_monthly *monthly;
     struct shard_notes *notes;
+    struct shard_objective *objective;
     struct shard_planner *planner;
     struct shard_publish *publish;
     struct shard_queued *queued;

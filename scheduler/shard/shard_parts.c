@@ -10,6 +10,7 @@
 #include "scheduler/shard/mail/shard_jobs.h"
 #include "scheduler/shard/mail/shard_repeat.h"
 #include "scheduler/shard/mail/shard_unreached.h"
+#include "scheduler/shard/reports/shard_objective.h"
 #include "scheduler/shard/reports/shard_reports.h"
 #include "scheduler/shard/shard_demand.h"
 #include "scheduler/shard/shard_quarantine.h"
@@ -25,6 +26,7 @@ const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_walls_part,
     &sched_shard_clock_part,
     &sched_shard_journal_part, /* before the parts whose commands it records */
+    &sched_shard_objective_part,
     &sched_shard_stats_part,   /* updates the view, which later parts read */
     &sched_shard_suspend_part, /* these tell the core what limits mail, before it hears of flows */
     &sched_shard_stops_part,

@@ -4,6 +4,7 @@
 #include "common/sys/clock.h"
 #include "scheduler/shard/cluster/shard_life.h"
 #include "scheduler/shard/cluster/shard_planner.h"
+#include "scheduler/shard/reports/shard_objective.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/state/source_book.h"
@@ -65,6 +66,7 @@ void sched_shard_update_view(struct shard *s)
     }
     if (s->leading) {
         sched_stats(s->sched, &v.sched);
+        sched_shard_objective_view(s, &v);
         sched_shard_add_growth(s, SM_DISPATCHES, SM_DISPATCH_RELEASED, 0, v.sched.released, &s->stats->told_released);
     }
     count_raft(s, &v);
@@ -97,6 +99,7 @@ static void make_report(struct shard *s)
             r.replicas[r.n++] = (struct wire_replica_report){
                 m->node, m->role == RAFT_MEMBER_VOTER, m->is_self || m->contact_ms <= HEARD_MS, m->is_self || current};
     }
+    r.timeliness = sched_shard_timeliness(s);
     sched_shard_life_report(s, &r);
     r.changing = r.changing || (v->id != 0 && v->members.n > r.n);
     pthread_mutex_lock(&s->lock);

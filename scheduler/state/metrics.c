@@ -1,6 +1,7 @@
 #include "scheduler/state/metrics.h"
 
 #include "common/base/alloc.h"
+#include "common/mail/envelope.h"
 #include "common/mail/silence.h"
 #include "common/net/bus/bus.h"
 #include "common/daemon/daemon_metrics.h"
@@ -17,6 +18,7 @@ static const char *const states[] = {"ready", "scheduled", "inflight", "held", N
 static const char *const oldest_states[] = {"ready", "any", "unthrottled", NULL};
 static const char *const states_waiting[] = {"ready", "scheduled", NULL};
 static const char *const destination_states[] = {"active", "backoff", "suspended", NULL};
+static const char *const timeliness[] = {"on_time", "late", NULL};
 static const char *const origins[] = {"smtp", "api", "dsn", NULL};
 static const char *const ends[] = {"delivered", "bounced", "expired", "deleted", "discarded", NULL};
 static const char *const dispatches[] = {"ok", "released", "returned", NULL};
@@ -91,6 +93,15 @@ static const struct pr_metric_def defs[SM_METRIC_NR] = {
     [SM_QUEUE_BY_PROVIDER] = GAUGE("postrider_queue_messages_by_provider",
                                    "Waiting messages by mailbox provider, counted once for each destination.",
                                    PR_LABEL_PROVIDER, LABEL("state", states_waiting)),
+    [SM_QUEUE_LATE] = GAUGE("postrider_queue_late_messages", "Messages that are late and still in the queue.", LABEL("class", pr_mail_class_names)),
+    [SM_QUEUE_OLDEST_DUE] = GAUGE_MS("postrider_queue_oldest_due_seconds",
+                                     "Time since the oldest message that is not held was first due, whatever it waits for.",
+                                     LABEL("class", pr_mail_class_names)),
+    [SM_OBJECTIVE_MESSAGES] = COUNTER("postrider_objective_messages_total",
+                                      "Messages that were delivered within the objective, or whose time has run out; each is counted once.",
+                                      LABEL("class", pr_mail_class_names), LABEL("result", timeliness)),
+    [SM_OBJECTIVE_TIME] = GAUGE_MS("postrider_objective_seconds", "The setting queue.objective.within.", NONE),
+    [SM_OBJECTIVE_SHARE] = {.name = "postrider_objective_ratio", .help = "The setting queue.objective.share.", .type = PR_METRIC_GAUGE, .scale = 1e-4},
     [SM_QUEUE_DESTINATIONS] =
         GAUGE("postrider_queue_destinations", "Destinations with mail by state.", LABEL("state", destination_states)),
     [SM_ENQUEUED] = COUNTER("postrider_queue_enqueued_total", "Messages stored durably.", LABEL("origin", origins)),

@@ -15,6 +15,11 @@ enum sm_metric {
     SM_QUEUE_OLDEST_AGE,  /* enum sm_oldest; milliseconds */
     SM_QUEUE_BY_AGE,      /* sched_sm_age_below_ms */
     SM_QUEUE_BY_PROVIDER, /* provider; ready, scheduled */
+    SM_QUEUE_LATE,        /* enum mail_class */
+    SM_QUEUE_OLDEST_DUE,  /* enum mail_class; milliseconds */
+    SM_OBJECTIVE_MESSAGES, /* enum mail_class; enum tally_result */
+    SM_OBJECTIVE_TIME,    /* milliseconds */
+    SM_OBJECTIVE_SHARE,   /* hundredths of a percent */
     SM_QUARANTINED,
     SM_SET_ASIDE,
     SM_QUEUE_DESTINATIONS, /* active, backoff, suspended */

@@ -38,6 +38,11 @@
      .max = DAY,
      .help = "When a deliverer stops responding, its messages are given to another one after this time. It must exceed the longest "
              "transaction, or mail is sent twice. The default grows to five minutes more than the longest timeouts.dot."},
+    SECTION("queue.objective", "How soon transactional mail should arrive. Missing it by far is the problem mail_late."),
+    {.path = "queue.objective.within", .type = CONF_DURATION, FIELD(queue.objective_within_ms), .def = "10s", MS,
+     .min = SECOND, .max = DAY, .help = "A message is late if it is not delivered this long after it was due."},
+    {.path = "queue.objective.share", .type = CONF_PERCENT, FIELD(queue.objective_share), .scale = 100, .def = "99%",
+     .help = "The share of transactional messages that should be on time."},
     SECTION("queue.free_space", "Free space on the volume of data_dir."),
     {.path = "queue.free_space.low", .type = CONF_SIZE, FIELD(queue.free_space_low), .def = "1GiB", .min = MIB(1),
      .max = GIB(10240), .help = "Below this limit new mail is refused (452 4.3.1), while delivery continues."},

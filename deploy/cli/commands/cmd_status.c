@@ -107,6 +107,24 @@ static void queue_line(const json_t *o, size_t n, size_t led, struct pr_buf *out
         pr_buf_printf(out, "compressed: to %s\n", cli_size(cli_api_num(q, "stored_bytes")).text);
 }
 
+/* The share is rounded down, so that a missed objective never looks met. */
+static void objective_line(const json_t *o, struct pr_buf *out)
+{
+    const json_t *hour = json_object_get(o, "hour");
+    bool recent = cli_api_num(hour, "on_time") + cli_api_num(hour, "late") > 0;
+    const json_t *period = recent ? hour : json_object_get(o, "day");
+    unsigned long long on_time = cli_api_num(period, "on_time"), all = on_time + cli_api_num(period, "late");
+    unsigned long long waiting = cli_api_num(o, "waiting"), basis_points = all == 0 ? 0 : on_time * 10000 / all;
+    if (all + waiting == 0)
+        return;
+    pr_buf_str(out, "transactional: ");
+    if (all > 0)
+        pr_buf_printf(out, "%g%% of %llu on time in the last %s%s", (double)basis_points / 100, all, recent ? "hour" : "day", waiting > 0 ? ", " : "");
+    if (waiting > 0)
+        pr_buf_printf(out, "%llu late and still queued", waiting);
+    pr_buf_printf(out, " (objective: %g%% within %s)\n", (double)cli_api_num(o, "basis_points") / 100, cli_duration(cli_api_num(o, "within_ms")).text);
+}
+
 static void upgrade_line(const json_t *nodes, struct pr_buf *out)
 {
     const json_t *rollback = NULL;
@@ -175,6 +193,7 @@ static void print_status(const struct cli *c, const json_t *o, struct pr_buf *ou
     shard_rows(&reports, json_array_size(nodes) == 1, &t);
     cli_table_end(&t, out);
     queue_line(o, reports.n, reports.led, out);
+    objective_line(json_object_get(o, "objective"), out);
     upgrade_line(nodes, out);
     if (cli_api_num(o, "restorable_ms") != 0)
         pr_buf_printf(out, "backup: restorable up to %s UTC\n", cli_time(cli_api_num(o, "restorable_ms")).text);

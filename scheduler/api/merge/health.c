@@ -118,6 +118,8 @@ static void add_node(json_t *whole, const json_t *node)
     sched_merge_into(&peers, whole, part);
     sched_merge_into(&queue, json_object_get(whole, "queue"), json_object_get(node, "queue"));
     json_decref(part);
+    if (json_object_get(whole, "objective") == NULL) /* each node has the figures of all shards */
+        sched_merge_take(whole, node, "objective");
 }
 
 /* A scheduler that the others cannot reach misses their shards, but the leaders have just answered. */

@@ -179,6 +179,21 @@ struct fsm_watch {
 };
 void pr_fsm_set_watch(struct fsm *f, const struct fsm_watch *w);
 
+/* A message waits while it has pending recipients and none of them is held. */
+static inline bool fsm_waits(enum mail_kind kind, uint32_t groups_left, bool has_hold)
+{
+    return groups_left > 0 && !has_hold && pr_mail_kind(kind)->counted;
+}
+struct fsm_wait {
+    enum { FSM_WAIT_BEGINS, FSM_WAIT_HELD, FSM_WAIT_DELIVERED, FSM_WAIT_FAILED /* or deleted */ } change;
+    uint64_t msg_id, received_ms;
+    enum mail_class class_;
+    struct pr_slice envelope;
+    pr_wall now; /* of the entry */
+};
+/* fn hears when a message begins or ceases to wait. It runs within pr_fsm_apply, and must not read the store. NULL: nobody. */
+void pr_fsm_watch_waits(struct fsm *f, void (*fn)(void *data, const struct fsm_wait *w), void *data);
+
 /* For an entry without commands (barrier, membership): only advances the applied index. */
 void pr_fsm_skip(struct fsm *f, uint64_t index, uint64_t term);
 /* Writes everything applied so far to the store. pr_fsm_apply calls it when the stage has grown too large. */

@@ -30,6 +30,7 @@ static int to_msg(uint64_t msg_id, struct pr_slice row, struct qread_msg *ret)
         .held = m.held,
         .n_held = m.n_held,
         .delay_warned = m.delay_warned,
+        .kind = m.kind,
         .class_ = m.class_,
         .tenant = m.tenant,
         .pool = m.pool,

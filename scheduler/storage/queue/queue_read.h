@@ -23,6 +23,7 @@ struct qread_msg {
     bool held;       /* as a whole */
     uint32_t n_held; /* recipients that are on hold by themselves */
     bool delay_warned;
+    enum mail_kind kind;
     enum mail_class class_;
     struct pr_slice tenant, pool;
     struct pr_slice envelope; /* for pr_wire_envelope_decode */

@@ -85,6 +85,7 @@ ROW(EVENTS_GONE, GATE, "events-gone",          BYTES,           ANY,   TIMELESS,
 ROW(WEBHOOKS,   GATE, "webhooks/*",            BYTES,           ANY,   TIMED,    NO,  NO,  NULL) /* fanout_rows.c */
 ROW(WAITING,    GATE, "waiting/*",             PROTO(waiting),  ZERO,  TIMELESS, NO,  NO,  NULL) /* by shard */
 ROW(NOTIFIED,   GATE, "notified",              BYTES,           ZERO,  TIMELESS, NO,  NO,  NULL) /* notifier.h */
+ROW(OBJECTIVE,  GATE, "objective",             PROTO(objective), ANY,  TIMELESS, NO,  NO,  NULL) /* shard_objective.c */
 /* by time and part: scheduler/api/audit */
 ROW(AUDIT,      GATE, "audit/*",               PROTO(audit),    ZERO,  TIMELESS, YES, OWN, NULL)
 /* by tenant or campaign */

@@ -64,6 +64,7 @@ static void test_keys(void **state)
                                                       "webhooks/position",
                                                       "waiting/1",
                                                       "notified",
+                                                      "objective",
                                                       "audit/1",
                                                       "guard/t",
                                                       "campaigns-counted",

@@ -211,6 +211,7 @@ int pr_fsm_do_enqueue(struct fsm *f, const struct cmd_enqueue *e, bool nested, e
         m.rec.reader_key = pr_fsm_reader_store(f, e);
     pr_fsm_add_groups(f, e, &m, 0);
     store_message(f, e, &m);
+    pr_fsm_note_wait(f, &m);
     pr_fsm_tenant_add(f, &m);
     pr_fsm_campaigns_accept(f->campaigns, &m, e);
     if (e->body_id != 0)

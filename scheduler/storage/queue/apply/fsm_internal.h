@@ -109,6 +109,8 @@ struct fsm {
     size_t spill_bytes, spill_rows;
     unsigned spill_holds;
     struct fsm_watch watch; /* either all callbacks are set or none */
+    void (*on_wait)(void *data, const struct fsm_wait *w);
+    void *on_wait_data;
 
     /* The entry being applied. */
     struct pr_arena arena;
@@ -129,6 +131,8 @@ struct fsm {
 struct fsm_msg {
     uint64_t id;
     struct rec_msg rec;
+    bool waited;    /* as it is stored; see fsm_waits */
+    bool delivered; /* to some recipient, by this command */
 };
 /* One of its groups, and whether it had pending or unreported recipients before the command. */
 struct fsm_group {
@@ -167,6 +171,8 @@ void pr_fsm_store_group(struct fsm *f, struct fsm_msg *m, struct fsm_group *g);
 void pr_fsm_store_msg(struct fsm *f, struct fsm_msg *m);
 /* Removes the message, its body and its index rows. The groups' records must be removed already. */
 void pr_fsm_end_msg(struct fsm *f, const struct fsm_msg *m);
+/* Reports a change of fsm_waits. */
+void pr_fsm_note_wait(struct fsm *f, struct fsm_msg *m);
 /* Moves the check to a later time. */
 void pr_fsm_move_check(struct fsm *f, struct fsm_msg *m, uint64_t check_ms);
 

@@ -23,6 +23,8 @@ int pr_fsm_load_msg(struct fsm *f, uint64_t id, struct fsm_msg *ret)
     if (err == 0)
         err = pr_rec_msg_decode(row, &ret->rec);
     ret->id = id;
+    ret->waited = err == 0 && fsm_waits(ret->rec.kind, ret->rec.groups_left, fsm_has_hold(&ret->rec));
+    ret->delivered = false;
     return err;
 }
 
@@ -202,8 +204,31 @@ static void await_report(struct fsm *f, struct fsm_msg *m)
     pr_fsm_emit(f, FSM_NEEDS_REPORT, FSM_OK)->gone.msg_id = m->id;
 }
 
+void pr_fsm_watch_waits(struct fsm *f, void (*fn)(void *data, const struct fsm_wait *w), void *data)
+{
+    f->on_wait = fn;
+    f->on_wait_data = data;
+}
+
+static void tell_wait(struct fsm *f, const struct fsm_msg *m, unsigned change)
+{
+    if (f->on_wait != NULL)
+        f->on_wait(f->on_wait_data, &(struct fsm_wait){change, m->id, m->rec.received_ms, m->rec.class_, m->rec.envelope, f->now});
+}
+
+void pr_fsm_note_wait(struct fsm *f, struct fsm_msg *m)
+{
+    bool waits = fsm_waits(m->rec.kind, m->rec.groups_left, fsm_has_hold(&m->rec));
+    unsigned end = m->delivered ? FSM_WAIT_DELIVERED : FSM_WAIT_FAILED;
+    if (waits != m->waited)
+        tell_wait(f, m, waits ? FSM_WAIT_BEGINS : m->rec.groups_left > 0 ? FSM_WAIT_HELD : end);
+    m->waited = waits;
+}
+
 void pr_fsm_end_msg(struct fsm *f, const struct fsm_msg *m)
 {
+    if (m->waited)
+        tell_wait(f, m, FSM_WAIT_FAILED);
     pr_fsm_tenant_remove(f, m);
     pr_fsm_campaigns_gone(f->campaigns, m);
     pr_fsm_readers_gone(f, m);
@@ -237,6 +262,7 @@ void pr_fsm_end_msg(struct fsm *f, const struct fsm_msg *m)
 
 void pr_fsm_store_msg(struct fsm *f, struct fsm_msg *m)
 {
+    pr_fsm_note_wait(f, m);
     if (m->rec.groups_left == 0 && m->rec.groups_unreported == 0) {
         pr_fsm_end_msg(f, m);
         return;

@@ -256,6 +256,7 @@ int pr_fsm_apply_result(struct fsm *f, const struct cmd_result *r)
     x->result.n_failed = o.n_failed;
     x->result.n_pending = n_pending;
     pr_fsm_store_group(f, &o.m, &o.g);
+    o.m.delivered = o.n_delivered > 0;
     pr_fsm_store_msg(f, &o.m);
     return 0;
 }
