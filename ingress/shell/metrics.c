@@ -11,6 +11,7 @@
 #include "ingress/cluster/greylist.h"
 #include "ingress/cluster/rate_rules.h"
 #include "ingress/core/session.h"
+#include "ingress/shell/applications/applications.h"
 
 enum { MILTERS_MAX = 16, LISTENERS_MAX = 16, CERTIFICATES_MAX = 64 + LISTENERS_MAX };
 
@@ -29,6 +30,8 @@ static const char *const reasons[] = {
     "recipients", "bare_newline", "text_line", "header", "loop", "errors", "harmless", "messages", "timeout",
     "connections", "memory", "unavailable", "disk", "policy", "unknown_user", "lookup", "tls", "auth",
     "client", "rate", "shutdown", "suppressed", NULL};
+static const char *const protocols[] = {"http", "smtp", NULL};
+static const char *const request_results[] = {"accepted", "credential", "forbidden", "invalid", "too_large", "limit", "unavailable", NULL};
 static const char *const mechanisms[] = {"plain", "login", "scram_sha_256", "other", NULL};
 static const char *const auth_results[] = {"cancelled", "ok", "failed", "malformed", "unavailable", "limited", NULL};
 static const char *const tls_versions[] = {"1.2", "1.3", "other", NULL};
@@ -58,6 +61,7 @@ static const char *const roles[] = {"ingress", NULL};
 _Static_assert(PR_ARRAY_LEN(commands) == MAIL_VERB_NR + 1, "one label per verb");
 _Static_assert(PR_ARRAY_LEN(stages) == ING_STAGE_NR + 1, "one label per stage");
 _Static_assert(PR_ARRAY_LEN(reasons) == ING_REASON_NR + 1, "one label per reason");
+_Static_assert(PR_ARRAY_LEN(request_results) == APPLICATION_RESULT_NR + 1, "one label per result");
 _Static_assert(PR_ARRAY_LEN(auth_results) == ING_AUTH_STATUS_NR + 1, "one label per end of an exchange");
 _Static_assert(PR_ARRAY_LEN(mechanisms) == IM_MECH_OTHER + 2, "one label per mechanism");
 _Static_assert(PR_ARRAY_LEN(pressures) == IM_PRESSURE_NR + 1, "one label per reason of pressure");
@@ -88,6 +92,10 @@ static const struct pr_metric_def defs[IM_METRIC_NR] = {
                             LISTENER, LABEL("auth", auths)),
     [IM_REJECTIONS] = COUNTER("postrider_smtp_rejections_total", "Refusals by stage of the dialogue and reason.",
                               LABEL("stage", stages), LABEL("reason", reasons)),
+    [IM_APPLICATION_REQUESTS] = COUNTER("postrider_application_requests_total",
+                                        "HTTP requests and SMTP transactions of known applications: accepted, or why they were refused.",
+                                        LABEL("protocol", protocols), LABEL("result", request_results)),
+    [IM_HTTP_UNAUTHORIZED] = COUNTER("postrider_http_unauthorized_total", "HTTP requests to send mail with no secret, or an unknown one.", NONE),
     [IM_RESTRICTIONS] = COUNTER("postrider_smtp_restrictions_total",
                                 "Rules of ingress.restrictions that decided, or would have (warn).",
                                 LABEL("rule", pr_access_if_names), LABEL("action", pr_access_then_names + 1)),

@@ -15,6 +15,8 @@ enum im_metric {
     IM_COMMANDS,           /* enum mail_verb, class of the code - 2 */
     IM_ACCEPTED,           /* listener, enum im_auth */
     IM_REJECTIONS,         /* enum ing_stage, enum ing_reason */
+    IM_APPLICATION_REQUESTS, /* enum application_protocol, enum application_result */
+    IM_HTTP_UNAUTHORIZED,
     IM_RESTRICTIONS,       /* enum pr_access_if, enum pr_access_then - 1 */
     IM_MESSAGE_SIZE,       /* octets */
     IM_TRANSACTION,        /* listener; microseconds */

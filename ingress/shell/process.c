@@ -58,6 +58,7 @@ static void release(struct node *n)
     pr_bus_ctx_free(n->shared.bus);
     ing_limits_free(n->shared.limits);
     ing_shares_free(n->shared.shares);
+    ing_applications_free(n->shared.applications);
     ing_guard_free(n->shared.guard);
     pr_dialogues_free(n->shared.dialogues);
     ing_milter_board_free(n->shared.milters);
@@ -165,6 +166,7 @@ static int start_workers(struct node *n)
     unsigned count = PR_MIN(count_workers(n->policy->config), (unsigned)NODE_WORKERS_MAX);
     n->shared.lanes = count;
     n->shared.shares = ing_shares_new(&n->shared.budget, n->shared.log, n->shared.lanes);
+    n->shared.applications = ing_applications_new(n->shared.log, n->shared.metrics, pr_random_seed());
     for (unsigned i = 0; i < count; i++) {
         int rc = ing_worker_start(&n->shared, n->policy, i, &n->workers[i]);
         if (rc != 0)

@@ -285,7 +285,7 @@ static int on_start(struct pr_worker *thread, uv_loop_t *loop, void *data)
     w->notes = ing_spool_notes_new(w->spool);
     w->customers = ing_spool_customers(w->spool);
     w->callouts = ing_callouts_new(w);
-    w->auth = ing_auth_new(loop, w->shared->log, pr_random_seed(), ing_connection_auth_answer);
+    w->auth = ing_auth_new(loop, w->shared->log, ing_applications_seed(w->shared->applications), ing_connection_auth_answer);
     ing_auth_set_policy(w->auth, w->policy);
     w->lookups = ing_lookups_new(w, w->policy);
     return 0;

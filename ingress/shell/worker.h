@@ -11,6 +11,7 @@
 #include "common/base/timerq.h"
 #include "common/daemon/daemon.h"
 #include "common/daemon/dialogue.h"
+#include "ingress/shell/applications/applications.h"
 #include "ingress/shell/spool/budget.h"
 #include "ingress/shell/auth/auth_failures.h"
 #include "ingress/shell/smtp/limits.h"
@@ -27,6 +28,7 @@ struct shared {
     struct budget budget;
     struct limits *limits;
     struct shares *shares;
+    struct applications *applications;
     struct guard *guard;
     struct dialogues *dialogues;
     struct milter_board *milters; /* those that do not answer */

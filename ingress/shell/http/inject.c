@@ -7,6 +7,7 @@
 #include "common/net/stream.h"
 #include "ingress/shell/http/bearer.h"
 #include "ingress/shell/http/http_door.h"
+#include "ingress/shell/http/inject_answers.h"
 #include "ingress/shell/http/inject_internal.h"
 
 enum { TOKENS_RETRY_S = 30 }; /* while the file of tokens cannot be read */
@@ -208,6 +209,7 @@ static const char messages_path[] = "/api/v1/messages";
 struct reading {
     struct bearer *bearer; /* NULL: it shows no credential */
     bool known;            /* its token or credential may send */
+    struct application application;
     struct share_use use;
     bool collects; /* on_body gets the body, not the server */
     struct pr_buf body;
@@ -293,6 +295,8 @@ static struct reading *new_reading(struct inject *in, const struct pr_http_reque
     if (token == NULL && x->bearer != NULL && x->bearer->holder.access == HOLDER_SENDS)
         token = &x->bearer->holder.principal;
     x->known = token != NULL;
+    bool barred = x->bearer != NULL && x->bearer->holder.access == HOLDER_BARRED;
+    x->application = ing_inject_application(in, p->config, req, barred ? &x->bearer->holder.principal : token);
     if (x->known)
         ing_share_begin(&x->use, in->shared->shares, token->marks.of[MAIL_MARK_TENANT]);
     if (x->use.shares != NULL)
@@ -372,6 +376,17 @@ static void on_messages(void *data, const struct pr_http_request *req, struct pr
         end_request(&d);
     }
     ing_inject_delay_refusal(&x->use, out);
+    if (out->status < 400)
+        ing_inject_count_answer(data, &x->application, out);
+}
+
+/* Also for the refusals of the server itself, which reach no handler. */
+static void on_error(const struct pr_http_request *req, struct pr_http_response *out)
+{
+    const struct reading *x = pr_http_reader_data(req);
+    if (x != NULL)
+        ing_inject_count_answer(x->d.in, &x->application, out);
+    ing_dialect_shape_error(req, out);
 }
 
 static void on_dialect(void *data, const struct pr_http_request *req, struct pr_http_response *out)
@@ -473,7 +488,7 @@ static int start_server(struct inject *in, const struct pr_config *c)
                                       .body_hint = INJECT_STREAM_HINT,
                                       .read = on_read,
                                       .admit = admit,
-                                      .shape_error = ing_dialect_shape_error,
+                                      .shape_error = on_error,
                                       .enter = on_enter,
                                       .leave = on_leave,
                                       .take_memory = take_bytes,

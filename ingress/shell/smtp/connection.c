@@ -340,6 +340,7 @@ static void note_accepted(struct connection *c, const struct ing_note *n)
 static void on_note(void *data, const struct ing_note *n)
 {
     struct connection *c = data;
+    ing_connection_note_request(c, n);
     switch (n->kind) {
     case ING_NOTE_COMMAND:
         ing_tally_reply(&c->tally, n->verb, n->code);
@@ -491,6 +492,7 @@ static void on_close(struct pr_stream *s, int reason)
     if (reason != 0 && c->session == NULL && c->client.screen == NULL && !c->closing)
         ing_connection_proxy_ended(c); /* by a reset */
     unsigned accepted = c->session == NULL ? 0 : ing_session_accepted(c->session);
+    ing_connection_end_request(c);
     ing_session_free(c->session);
     ing_screen_free(c->client.screen);
     if (c->upload != NULL)

@@ -85,6 +85,7 @@ void ing_connection_auth_answer(void *owner, const struct auth_answer *a)
     struct principal party;
     if (a->status != ING_AUTH_CHALLENGE)
         c->auth = NULL; /* this answer ends the request */
+    ing_connection_note_login(c, a);
     if (a->status == ING_AUTH_OK) {
         party = a->holder != NULL ? *a->holder : pr_config_user(c->policy->config, a->login);
         if (!ing_connection_join(c, party.marks.of[MAIL_MARK_TENANT]))

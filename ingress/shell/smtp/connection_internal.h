@@ -8,6 +8,13 @@
 #include "ingress/shell/smtp/tally.h"
 #include "ingress/shell/worker_internal.h"
 
+struct connection_requests {
+    struct application login;
+    enum application_result result; /* these three: of the transaction so far */
+    unsigned code;                  /* 0: there is nothing to count */
+    struct pr_buf text;
+};
+
 struct connection {
     struct pr_list link, starved, paced;
     struct pr_timer timer; /* of the session; before there is one, of the PROXY header */
@@ -19,6 +26,7 @@ struct connection {
     struct pr_stream *stream;
     struct dialogue dialogue;
     struct tally tally;
+    struct connection_requests requests;
     struct ing_session *session; /* NULL: the PROXY header has not arrived yet, or the screen is testing the client */
     struct upload *upload;
     struct checks checks;  /* their context has copies of the pointers above */
@@ -60,6 +68,11 @@ void ing_connection_proxy_failed(struct connection *c, const char *why);
 bool ing_connection_stand_in(void *data, const struct mail_forwarded *client, struct ing_peer *ret);
 /* The peer closed the connection before the header was complete. */
 void ing_connection_proxy_ended(struct connection *c);
+
+/* connection_requests.c */
+void ing_connection_note_login(struct connection *c, const struct auth_answer *a);
+void ing_connection_note_request(struct connection *c, const struct ing_note *n);
+void ing_connection_end_request(struct connection *c);
 
 /* connection_shares.c */
 /* Its client has logged in. False: the tenant has too many connections, and this one is closed. */
