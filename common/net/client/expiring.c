@@ -9,7 +9,7 @@
 #include "common/sys/clock.h"
 #include "common/sys/thread.h"
 
-enum { GAP_MIN_MS = 1000, RETRY_MAX_MS = 60000, ASK_MS = 10000, NAP_MS = 10 };
+enum { GAP_MIN_MS = 1000, RETRY_MAX_MS = 60000, RETRY_AFTER_MAX_S = 3600, ASK_MS = 10000, NAP_MS = 10 };
 
 struct pr_expiring {
     pr_renew_fn renew;
@@ -20,6 +20,7 @@ struct pr_expiring {
     bool joinable, renewing, withheld;
     struct pr_buf secret, why;
     pr_mono asked, renew_at, expires;
+    pr_mono not_before; /* as the issuer has asked */
     uint64_t retry_ms;
 };
 
@@ -40,8 +41,12 @@ long pr_renewal_ask(struct pr_renewal *r, const char *url, const char *form, con
     (void)pr_conf_parse_url(url, &u);
     /* An issuer without TLS is on this machine, and a proxy could read its secrets. */
     const bool is_local = !pr_slice_ieq_str(u.scheme, "https");
-    const struct pr_curl_options o = {
-        .url = url, .timeout_ms = ASK_MS, .body = form, .no_proxy = is_local, .stop = r->stop};
+    const struct pr_curl_options o = {.url = url,
+                                      .timeout_ms = ASK_MS,
+                                      .body = form,
+                                      .no_proxy = is_local,
+                                      .stop = r->stop,
+                                      .retry_after_s = &r->retry_after_s};
     struct curl_slist *headers = header == NULL ? NULL : lib.curl_slist_append(NULL, header);
     pr_buf_printf(&r->why, "%.*s: ", PR_SLICE_ARG(u.server));
     long status = pr_curl_fetch(&lib, o, headers, answer, &r->why);
@@ -84,7 +89,12 @@ static void end_renewal(struct pr_expiring *e, struct pr_renewal *r)
     } else {
         pr_buf_add(&e->why, pr_buf_slice(&r->why));
         e->retry_ms = e->retry_ms == 0 ? GAP_MIN_MS : PR_MIN(2 * e->retry_ms, (uint64_t)RETRY_MAX_MS);
-        e->renew_at = pr_mono_add(pr_clock_now().mono, e->retry_ms);
+        const pr_mono now = pr_clock_now().mono;
+        const uint64_t after_s = PR_MIN(r->retry_after_s, (uint64_t)RETRY_AFTER_MAX_S);
+        e->not_before = pr_mono_add(now, after_s * 1000);
+        e->renew_at = pr_mono_add(now, PR_MAX(e->retry_ms, after_s * 1000));
+        if (after_s > 0)
+            pr_buf_printf(&e->why, " (Retry-After: %u s)", (unsigned)after_s);
     }
     pr_buf_wipe(&r->secret);
     pr_buf_fini(&r->why);
@@ -151,7 +161,9 @@ int pr_expiring_wait(struct pr_expiring *e, const _Atomic bool *stop, struct pr_
 void pr_expiring_renew_now(struct pr_expiring *e)
 {
     (void)pthread_mutex_lock(&e->lock);
-    e->withheld = true;
-    e->renew_at = pr_mono_add(e->asked, GAP_MIN_MS);
+    if (pr_clock_now().mono.ms >= e->not_before.ms) {
+        e->withheld = true;
+        e->renew_at = pr_mono_add(e->asked, GAP_MIN_MS);
+    }
     (void)pthread_mutex_unlock(&e->lock);
 }

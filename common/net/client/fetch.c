@@ -30,6 +30,11 @@ long pr_curl_fetch(const struct pr_libcurl *lib, struct pr_curl_options o, const
         (void)lib->curl_easy_getinfo(e, CURLINFO_RESPONSE_CODE, &status);
     else
         pr_buf_str(reterr, code == CURLE_WRITE_ERROR ? "the answer is too large" : lib->curl_easy_strerror(code));
+    curl_off_t after_s = 0;
+    if (code == CURLE_OK)
+        (void)lib->curl_easy_getinfo(e, CURLINFO_RETRY_AFTER, &after_s);
+    if (o.retry_after_s != NULL)
+        *o.retry_after_s = after_s > 0 ? (uint64_t)after_s : 0;
     lib->curl_easy_cleanup(e);
     return status;
 }

@@ -29,6 +29,7 @@ struct pr_curl_options {
     const char *ca_file; /* the only authorities that are trusted; NULL: the system's */
     uint64_t timeout_ms; /* for a whole request; 0: none */
     const char *method, *body; /* of pr_curl_fetch; NULL: GET, none */
+    uint64_t *retry_after_s;   /* pr_curl_fetch stores that header field here, or 0; may be NULL */
     bool https_only, no_proxy;
     bool bundle_only; /* for many connections to public servers: the system's file of authorities without its directory */
     const _Atomic bool *stop; /* ends a request within a second; may be NULL */

@@ -12,6 +12,7 @@ from harness.cli import Cli
 from harness.dovecot import CONF, Dovecot, for_this_version
 from harness.issuer import Issuer
 from harness.postfix import Postfix
+from harness.reload import reload
 from harness.wait import wait_until
 
 
@@ -103,6 +104,20 @@ def test_a_failed_renewal_keeps_the_mail(box, site):
     assert not site.problems()
     log = pathlib.Path(box.log("deliverer").path).read_text()
     assert not [secret for secret in (old, *site.issuer.expiry) if secret in log]
+
+
+def test_retry_after_of_the_issuer(box, site):
+    site.write()
+    site.issuer.fault, site.issuer.retry_after = (429, {"error": "slow_down"}), "90"
+    box.start(config=site.config)
+    (text,) = wait_until(site.problems)
+    assert "Retry-After: 90 s" in text
+    site.issuer.fault = None
+    reload(box, None, roles=["deliverer"])
+    box.log("deliverer").wait("delivery", id=box.submit("kept@far.example"), status="deferred")
+    wait_until(lambda: not site.problems(), 120, advance=True)
+    first, second = site.issuer.asked[:2]
+    assert second - first >= 90
 
 
 def test_a_replaced_refresh_token_outlives_a_restart(box, site):

@@ -18,7 +18,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
         fault = name != "introspect" and self.server.fault
         status, answer = fault or getattr(self.server, name)(form, self.headers)
         body = (answer if isinstance(answer, str) else json.dumps(answer)).encode()
+        self.server.asked.append(time.monotonic())
         self.send_response(status)
+        if fault and self.server.retry_after:
+            self.send_header("Retry-After", self.server.retry_after)
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()
         self.wfile.write(body)
@@ -36,7 +39,7 @@ class Issuer(http.server.ThreadingHTTPServer):
         super().__init__(("127.0.0.1", free_port()), Handler)
         self.url, self.lifetime, self.token_bytes = f"http://127.0.0.1:{self.server_port}", lifetime, 30
         self.secret, self.refresh_tokens = "s3cret+&=~", ["first-refresh-token"]
-        self.expiry, self.fault = {}, None
+        self.expiry, self.fault, self.retry_after, self.asked = {}, None, None, []
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def close(self):
