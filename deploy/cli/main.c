@@ -3,11 +3,13 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/scan.h"
 #include "common/net/tls_thread.h"
 #include "common/sys/rights.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/screen.h"
 #include "deploy/cli/client/known_names.h"
+#include "deploy/cli/commands/status_problems.h"
 #include "deploy/cli/names.h"
 #include "deploy/cli/sendmail/sendmail.h"
 
@@ -56,6 +58,13 @@ static int run_family(int argc, char **argv)
     return by_word->run(argc - 1, argv + 1);
 }
 
+/* To a monitoring system, the exit code of a usage error means CRITICAL. */
+static bool is_plugin(int argc, char **argv)
+{
+    return pr_name_listed(PR_SLICE_LIT("status"), argv, (size_t)argc) &&
+           pr_name_listed(PR_SLICE_LIT("--check"), argv, (size_t)argc);
+}
+
 int main(int argc, char **argv)
 {
     pr_tls_threads_may_outlast_main();
@@ -64,7 +73,10 @@ int main(int argc, char **argv)
     if (family >= 0)
         return family;
     struct cli c = {0};
+    const bool plugin = is_plugin(argc, argv); /* parsing reorders argv */
     int code = cli_parse(&c, argc, argv);
+    if (code == CLI_USAGE && plugin)
+        return cli_status_check_misused();
     if (code >= 0)
         return code;
     /* The services give their rights to `config check` too. */

@@ -18,6 +18,7 @@ enum { CLI_API_NOT_HERE = 421 }; /* the node has nothing to do with the request:
 struct api {
     struct pr_config *config;
     uint64_t timeout_ms;
+    uint64_t deadline_ms; /* for all calls together, as cli_now_ms; 0: none */
     uint64_t action;      /* makes the changes of one command one line of the audit log */
     unsigned missing;     /* nodes and shards that answers have lacked: see request.h */
     struct pr_bits named; /* those of the shards that have been printed */

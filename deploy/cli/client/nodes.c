@@ -53,6 +53,8 @@ static void start(struct cli_question *q, const struct api *a, const struct cli_
                               .body = body,
                               .tls = tls,
                               .deadline_ms = cli_now_ms() + timeout_ms + (node->through || v2 ? PASS_ON_MS : 0)};
+    if (a->deadline_ms != 0)
+        q->pending.call.deadline_ms = PR_MIN(q->pending.call.deadline_ms, a->deadline_ms);
     for (size_t i = 0; i < CLI_NODES_MAX && q->pending.call.tls.server_name == NULL; i++)
         if (node->at == &a->nodes.found[i])
             q->pending.call.tls.server_name = a->nodes.name;
@@ -130,10 +132,16 @@ static json_t *finish_glance(struct cli_question *q, unsigned *ret_status)
     return o;
 }
 
+/* Before a deadline, there must be time to pass over a node that hangs. */
+static uint64_t brief_ms(const struct api *a, uint64_t usual_ms)
+{
+    return a->deadline_ms == 0 ? usual_ms : PR_MIN(usual_ms, a->timeout_ms / 3);
+}
+
 json_t *cli_api_glance(const struct api *a, const struct cli_node *node, const char *path, unsigned *ret_status)
 {
     struct cli_question q;
-    start(&q, a, node, "GET", path, (struct pr_slice){0}, GLANCE_MS);
+    start(&q, a, node, "GET", path, (struct pr_slice){0}, brief_ms(a, GLANCE_MS));
     return finish_glance(&q, ret_status);
 }
 
@@ -196,7 +204,7 @@ static bool learn_from(struct api *a, const struct cli_nodes *seeds)
     const struct pr_hostport *source = NULL;
     for (size_t i = 0; i < seeds->n; i++)
         start(&q[i], a, &seeds->items[i], "GET", "/api/v1/cluster?members", (struct pr_slice){0},
-              PR_MIN(a->timeout_ms, (uint64_t)LEARN_MS));
+              brief_ms(a, PR_MIN(a->timeout_ms, (uint64_t)LEARN_MS)));
     for (size_t i = 0; i < seeds->n; i++) {
         unsigned status;
         json_t *o = finish_glance(&q[i], &status);

@@ -218,12 +218,18 @@ static void fetch_field(const struct api *a, const char *path, const char *field
     json_decref(answer);
 }
 
-/* A node that hangs is itself the news, so it is not waited for long. */
+/* A node that hangs is itself the news, so it is not waited for long. NRPE gives a plug-in ten seconds. */
 static int ask_status(struct api *a, const struct cli *c, json_t **ret)
 {
-    enum { NODE_WAIT_MS = 5000 };
-    if (c->timeout_ms == 0 && a->config->cluster.n_nodes > 1)
+    enum { NODE_WAIT_MS = 5000, PLUGIN_MS = 8000 };
+    const bool alone = a->config->cluster.n_nodes <= 1;
+    if (cli_has(c, CLI_PLUGIN)) {
+        const uint64_t all_ms = c->timeout_ms != 0 ? c->timeout_ms : PLUGIN_MS;
+        a->deadline_ms = cli_now_ms() + all_ms;
+        a->timeout_ms = all_ms * (alone ? 6 : 3) / 8;
+    } else if (c->timeout_ms == 0 && !alone) {
         a->timeout_ms = NODE_WAIT_MS;
+    }
     return cli_api_one(a, "GET", "/api/v2/status", NULL, ret);
 }
 
@@ -263,10 +269,19 @@ void cli_note_failures(const struct api *a)
     json_decref(o);
 }
 
+enum { OK, WARNING, CRITICAL, UNKNOWN };
+
+int cli_status_check_misused(void)
+{
+    struct pr_buf out = {0};
+    pr_buf_str(&out, "POSTRIDER UNKNOWN - wrong arguments: see postrider status --help\n");
+    (void)cli_print(&out);
+    return UNKNOWN;
+}
+
 /* As the Monitoring Plugins' guidelines ask: the first line is the summary, and a bar would begin performance data. */
 static int check(struct cli *c)
 {
-    enum { OK, WARNING, CRITICAL, UNKNOWN };
     static const char *const words[] = {"OK", "WARNING", "CRITICAL", "UNKNOWN"};
     struct api a = {0};
     struct pr_buf out = {0}, failures = {0};

@@ -6,5 +6,7 @@
 
 /* Says on standard error which daemons, files and listeners have failed. */
 void cli_note_failures(const struct api *a);
+/* Prints what `status --check` says about wrong arguments, and returns its exit code. */
+int cli_status_check_misused(void);
 
 #endif

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import signal
 import socket
 
 import pytest
@@ -98,6 +99,22 @@ def test_exit_codes_and_an_expiring_certificate(box):
     assert "unsubscribe" in [labels["name"] for name, labels, end in samples if "certificate_not_after" in name and end]
     box.stop()
     assert check(box) == (2, "POSTRIDER CRITICAL - no scheduler answers")
+
+
+@pytest.mark.parametrize("words", [["--chek"], ["now"], ["--timeout", "soon"], ["--limit", "1"], ["--timeout"]])
+def test_wrong_arguments_are_no_emergency(box, words):
+    result = Cli(box).run("status", "--check", *words)
+    assert result.returncode == 3 and result.stdout.startswith("POSTRIDER UNKNOWN") and result.stderr
+
+
+def test_a_hung_scheduler_is_critical_before_nrpe_gives_up(box):
+    box.start(roles=["scheduler"])
+    box.processes["scheduler"].signal(signal.SIGSTOP)
+    try:
+        result = Cli(box).run("status", "--check", timeout=25)
+    finally:
+        box.processes["scheduler"].signal(signal.SIGCONT)
+    assert (result.returncode, result.stdout) == (2, "POSTRIDER CRITICAL - no scheduler answers\n")
 
 
 def test_mail_that_cannot_be_signed(box):
