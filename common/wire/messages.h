@@ -268,7 +268,7 @@ struct wire_silence {
     enum mail_silence about;
     struct pr_slice name; /* of the source, domain or tenant; may be empty */
     struct pr_slice destination;
-    uint64_t left_ms;     /* 0: it is over */
+    uint64_t left_ms;     /* 0: it is over. From a lane, to every shard: there is a new login, so try the destination again */
     struct pr_slice rule, reply;
     struct mail_heed heed;
 };

@@ -25,7 +25,12 @@ void dlv_refusal_class(struct dlv_verdict *v, bool dead_address, bool defers);
 bool dlv_refusal_rule(struct dlv_verdict *v, const struct dlv_rule *r);
 
 #define DLV_RULE_RELAY_QUOTA "relay-quota"
-enum { DLV_RELAY_QUOTA_MS = 10 * 60 * 1000 };
+#define DLV_RULE_RELAY_DOWN "relay-down"
+enum {
+    DLV_RELAY_QUOTA_MS = 10 * 60 * 1000,
+    DLV_RELAY_DOWN_MS = 30 * 1000,
+    DLV_RELAY_LOGIN_MS = 5 * 60 * 1000, /* repeating a wrong login may lock the account */
+};
 /* For a relay in a pool. True if the reply says that our account has used up its quota; it then defers the message. */
 bool dlv_refusal_over_quota(struct dlv_verdict *v);
 

@@ -38,6 +38,7 @@ struct dlv_node {
     struct pr_lru records;       /* of recent results (core/results/record.h); under quiet_lock */
     uint64_t withdrawn_until_ms; /* atomic; so long its sources are not offered (own_faults.h) */
     struct dlv_tokens *tokens;
+    struct dlv_checkup *checkup;
     struct dlv_outages *outages;
     struct dlv_dead_sources *dead_sources;
     struct dlv_sts_absent *sts_absent;

@@ -14,6 +14,7 @@
 #include "common/link/customers_lane.h"
 #include "common/net/failures.h"
 #include "common/sys/choices.h"
+#include "deliverer/shell/checkup/checkup.h"
 #include "deliverer/shell/connect/access_tokens.h"
 #include "deliverer/shell/connect/agents.h"
 #include "deliverer/shell/connect/attempt.h"
@@ -26,6 +27,7 @@
 #include "deliverer/shell/link/dead_sources.h"
 #include "deliverer/shell/link/own_faults.h"
 #include "deliverer/shell/connect/proxy.h"
+#include "deliverer/shell/link/refused_logins.h"
 #include "deliverer/shell/link/silences.h"
 #include "deliverer/shell/link/sites.h"
 #include "deliverer/shell/connect/ways.h"
@@ -110,8 +112,11 @@ static void run_timers(struct dlv_worker *w, pr_mono now)
     dlv_fetch_tick(w, now);
     dlv_unpacking_tick(w, now);
     dlv_sts_tick(w->sts);
-    if (w->index == 0)
+    dlv_refused_logins_tick(w, now);
+    if (w->index == 0) {
         dlv_tokens_tick(w->node->tokens, w->set->config, w->node->log);
+        dlv_checkup_tick(w->node->checkup, w->set->config);
+    }
     dlv_tls_counts_tick(w, now);
     dlv_agents_collect(w, false);
     dlv_report_gauges(w);
@@ -336,6 +341,7 @@ static int on_start(struct pr_worker *thread, uv_loop_t *loop, void *data)
     w->contents = dlv_contents_new();
     w->unpacking = dlv_unpacking_new(w);
     w->sites = dlv_sites_new();
+    w->refused_logins = dlv_refused_logins_new(now);
     dlv_hop_tls_open(w);
     dlv_tables_open(w);
     dlv_ways_changed(w);
@@ -472,6 +478,7 @@ void dlv_worker_join(struct dlv_worker *w)
     dlv_sites_free(w);
     dlv_hop_tls_close(w);
     dlv_silences_free(w);
+    dlv_refused_logins_free(w->refused_logins);
     dlv_settings_unref(w->set);
     dlv_unpacking_free(w->unpacking);
     pr_free(w->contents);

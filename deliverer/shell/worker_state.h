@@ -46,6 +46,7 @@ struct dlv_worker {
     struct pr_list silences; /* silences.c: what the queue does not know yet */
     struct route_check route_check;
     struct dlv_notes *notes;
+    struct dlv_refused_logins *refused_logins;
     struct pr_customers *customers; /* common/link/customers.h */
     struct dlv_sites *sites;
     struct dlv_contents *contents;

@@ -36,6 +36,7 @@ void pr_sender_silent(struct sender_run *r, enum sender_check check, struct pr_s
     r->out->silent++;
     pr_sender_find(r, check, SENDER_WARNING, "try again, or ask other name servers with --dns", NULL, "no answer for %.*s%s%s",
                    PR_SLICE_ARG(about), r->why == NULL ? "" : ": ", r->why == NULL ? "" : r->why);
+    r->out->findings[r->out->n - 1].unanswered = true;
 }
 
 bool pr_sender_is_from_hosts_file(const struct policy_answer *a)

@@ -31,6 +31,7 @@ struct sender_finding {
     enum sender_verdict verdict;
     bool absent; /* of SPF and DMARC: there is no such record */
     bool mild;   /* a PTR or MX record works, but has another name than ours */
+    bool unanswered; /* nothing is known: the verdict is a warning */
     const char *text;
     const char *spf; /* the value of the SPF record in `publish`; or NULL */
     const char *advice, *publish; /* what to do; a line for the zone file. NULL: nothing */

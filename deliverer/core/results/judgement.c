@@ -11,9 +11,7 @@ enum {
     DOUBTED_RETRIES = 3,
     DOUBTED_RETRY_MS = 10000,
     DEFERRALS_COUNT_AFTER_MS = 5 * 60 * 1000,
-    RELAY_DOWN_MS = 30 * 1000,
-    RELAY_LOGIN_MS = 5 * 60 * 1000, /* repeating a wrong login may lock the account */
-    MOVED_MS = 2000,                /* by then all shards know of the back-off */
+    MOVED_MS = 2000, /* by then all shards know of the back-off */
 };
 
 struct trial {
@@ -333,9 +331,9 @@ static struct dlv_backoff backoff_of_relay(const struct trial *t)
     bool quota = pr_slice_eq_str(t->m->rule, DLV_RULE_RELAY_QUOTA);
     if (!quota && (t->j.site != DLV_SITE_FAILED || t->j.backoff.for_ms > 0))
         return t->j.backoff;
-    uint64_t down_ms = t->a->login_failed ? RELAY_LOGIN_MS : RELAY_DOWN_MS;
+    uint64_t down_ms = t->a->login_failed ? DLV_RELAY_LOGIN_MS : DLV_RELAY_DOWN_MS;
     return (struct dlv_backoff){dlv_backoff_subject(t->m, MAIL_SILENCE_SOURCE, PR_SLICE_LIT(""), &t->a->names),
-                                .rule = quota ? t->m->rule : PR_SLICE_LIT("relay-down"),
+                                .rule = quota ? t->m->rule : PR_SLICE_LIT(DLV_RULE_RELAY_DOWN),
                                 .for_ms = quota ? DLV_RELAY_QUOTA_MS : down_ms};
 }
 

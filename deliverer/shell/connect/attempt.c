@@ -30,6 +30,7 @@
 #include "deliverer/shell/link/hearing.h"
 #include "deliverer/shell/link/jobs.h"
 #include "deliverer/shell/link/outages.h"
+#include "deliverer/shell/link/refused_logins.h"
 #include "deliverer/shell/link/own_faults.h"
 #include "deliverer/shell/connect/ways.h"
 #include "deliverer/shell/report.h"
@@ -493,6 +494,7 @@ void dlv_attempt_session_failed(struct conn *c, enum dlv_close_reason reason, co
             return;
         const struct pr_login *login = c->login != NULL ? c->login : c->security.login;
         a->login_failed = true;
+        dlv_refused_logins_note(c->w, dlv_dest_name(c->core.dest), c->set != c->w->set);
         /* Only an operator can fix the login; the host's other addresses would refuse it too. */
         pr_error(c->w->node->log, EV_LOGIN_FAILED, PR_SL("dest", dlv_dest_name(c->core.dest)),
                  PR_S("remote", c->remote),

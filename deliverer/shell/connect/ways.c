@@ -39,6 +39,7 @@ struct ways {
     uint64_t table; /* hash of the logins in tables */
     uint64_t general; /* of the settings for all next hops */
     struct pr_map mixed; /* next hops, as written, that occur in routes with different fallbacks */
+    uint64_t logins; /* hash of all of them */
 };
 
 static void add_u64(uint64_t *h, uint64_t v) { *h = pr_hash_u64(*h ^ v); }
@@ -309,9 +310,19 @@ static void forget(struct ways *w)
 void dlv_ways_changed(struct dlv_worker *worker)
 {
     struct ways *w = pr_new(struct ways);
-    *w = (struct ways){worker, dlv_settings_ref(worker->set), mark_table(worker->set->config), mark_general(worker->set->config), {0}};
+    *w = (struct ways){worker, dlv_settings_ref(worker->set), mark_table(worker->set->config), mark_general(worker->set->config), {0}, 0};
+    w->logins = w->table;
+    for (size_t i = 0; i < w->set->config->delivery.n_credentials; i++)
+        add_login(&w->logins, w->set, &w->set->config->delivery.credentials[i]);
+    w->logins |= 1;
     find_mixed(w);
     forget(dlv_lane_ways(worker->lane, way_of_job, w));
+}
+
+uint64_t dlv_ways_logins(const struct dlv_worker *worker)
+{
+    const struct ways *w = dlv_lane_ways_data(worker->lane);
+    return w->logins;
 }
 
 void dlv_ways_free(struct dlv_worker *worker)

@@ -32,6 +32,8 @@ struct security dlv_hop_security_as(struct settings *s, const struct security *b
 
 /* Call this when the worker has new settings: connections made with different ones take no further mail. */
 void dlv_ways_changed(struct dlv_worker *w);
+/* A hash of the logins in the settings, which is never 0. */
+uint64_t dlv_ways_logins(const struct dlv_worker *w);
 /* Ends the wait of a job whose way is undecided (policy_wait.h). */
 void dlv_ways_decide(struct dlv_worker *w, struct job *job, bool no_policy);
 /* False: c->target is in a private network, which the mail of this connection must stay out of. */

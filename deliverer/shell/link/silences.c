@@ -7,6 +7,7 @@
 #include "common/mailauth/dkim/author.h"
 #include "deliverer/shell/connect/recording.h"
 #include "deliverer/shell/link/link.h"
+#include "deliverer/shell/link/refused_logins.h"
 #include "deliverer/shell/link/silences.h"
 #include "deliverer/shell/message/names.h"
 
@@ -127,6 +128,7 @@ void dlv_silences_told(struct dlv_worker *w, const struct wire_demand *d)
         const struct wire_silence *s = &d->silences[i];
         struct dlv_quiet_of of = {s->about, s->name, s->destination};
         (void)note(w->node, &(struct dlv_backoff){of, s->heed, s->rule, s->left_ms, true});
+        dlv_refused_logins_told(w, s);
         pr_list_foreach(it, tmp, &w->silences)
             if (is_same(pr_list_entry(it, struct report, link), s))
                 report_free(pr_list_entry(it, struct report, link));

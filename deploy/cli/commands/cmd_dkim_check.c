@@ -10,7 +10,7 @@
 #include "common/base/text.h"
 #include "common/mailauth/dkim/verify.h"
 #include "deploy/cli/base/commands.h"
-#include "deploy/cli/base/dns.h"
+#include "common/net/dns/blocking.h"
 #include "deploy/cli/base/file.h"
 #include "deploy/cli/base/message_file.h"
 #include "deploy/cli/base/table.h"
@@ -90,7 +90,7 @@ static bool fetch_record(const struct checking *k, const struct dkim_signature *
     if (cli_has(k->c, CLI_RECORDS))
         rc = find_in_file(k, pr_buf_cstr(&name), out) ? 0 : PR_ENOTFOUND;
     else
-        rc = cli_dns_txt(k->servers.len == 0 ? "" : k->servers.ptr, pr_buf_cstr(&name),
+        rc = pr_blocking_dns_txt(k->servers.len == 0 ? "" : k->servers.ptr, pr_buf_cstr(&name),
                          k->c->timeout_ms != 0 ? k->c->timeout_ms : (uint64_t)DNS_MS, out, &why);
     pr_buf_fini(&name);
     /* RFC 6376 6.1.2: a missing key is a permanent error, a missing answer a temporary one. */

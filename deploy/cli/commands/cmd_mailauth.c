@@ -4,7 +4,7 @@
 #include "common/mailauth/mailauth.h"
 #include "common/sys/ip_text.h"
 #include "deploy/cli/base/commands.h"
-#include "deploy/cli/base/dns.h"
+#include "common/net/dns/blocking.h"
 #include "deploy/cli/base/message_file.h"
 #include "deploy/cli/base/table.h"
 #include "deploy/cli/client/api.h"
@@ -197,23 +197,23 @@ static int judge(struct asking *k)
     struct pr_slice message = pr_buf_slice(&k->message);
     size_t end = pr_dkim_header_end(message);
     struct pr_slice header = pr_slice_head(message, end);
-    struct cli_dns dns;
+    struct pr_blocking_dns dns;
     k->envelope.sender = sender_of(k, header);
     k->envelope.helo = pr_slice_str(k->c->values[CLI_HELO]);
     k->envelope.receiver = pr_buf_slice(&k->hostname);
     k->envelope.now_s = cli_wall_ms() / 1000;
     struct mailauth *m = pr_mailauth_new(&k->envelope);
-    cli_dns_init(&dns, pr_buf_cstr(&k->servers),
+    pr_blocking_dns_init(&dns, pr_buf_cstr(&k->servers),
                       k->c->timeout_ms != 0 ? k->c->timeout_ms : (uint64_t)TIMEOUT_MS);
     pr_mailauth_header(m, header);
     if (end != SIZE_MAX)
         pr_mailauth_body(m, pr_slice_from(message, end));
-    (void)pr_mailauth_judge(m, cli_dns_ask, &dns); /* it waits, so nothing stays open */
+    (void)pr_mailauth_judge(m, pr_blocking_dns_ask, &dns); /* it waits, so nothing stays open */
     k->results = pr_mailauth_results(m);
     pr_mailauth_field(k->results, k->envelope.receiver, &k->field);
     int code = print(k);
     pr_mailauth_free(m);
-    cli_dns_fini(&dns);
+    pr_blocking_dns_fini(&dns);
     return code;
 }
 

@@ -3,7 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/mailauth/dkim/key.h"
 #include "common/delivery/sender/sender.h"
-#include "deploy/cli/base/dns.h"
+#include "common/net/dns/blocking.h"
 #include "deploy/cli/client/api.h"
 
 enum { STRING_MAX = 255, DNS_MS = 10000 };
@@ -64,7 +64,7 @@ static json_t *record_json(const char *name, const char *domain, const char *sel
 enum cust_finding cli_dkim_look_up(const char *servers, const char *name, const char *record, uint64_t timeout_ms, const char **ret_why)
 {
     struct pr_buf found = {0};
-    int rc = cli_dns_txt(servers, name, timeout_ms, &found, ret_why);
+    int rc = pr_blocking_dns_txt(servers, name, timeout_ms, &found, ret_why);
     const struct pr_slice text = pr_buf_slice(&found);
     const struct sender_key key = {.record = record, .rsa = strstr(record, "k=rsa;") != NULL};
     const char *wrong = rc != 0 ? *ret_why : pr_sender_key_fault(&key, &(struct policy_answer){.status = POLICY_ANSWERED, .n = 1, .texts = &text});

@@ -230,7 +230,7 @@ static void hear(struct shard *s, const struct peer *from, const struct wire_sil
     uint64_t now_ms = sched_shard_now(s).wall.ms, for_ms = PR_MIN(in->left_ms, left_max_ms);
     struct silence x = {.about = in->about, .heed = in->heed, .name = in->name, .destination = in->destination, .rule = in->rule,
                         .reply = in->reply, .since_ms = now_ms, .until_ms = now_ms + for_ms};
-    if (for_ms == 0 || pr_wire_gate_shard(in->destination, s->o.n_homes) != s->o.id)
+    if (pr_wire_gate_shard(in->destination, s->o.n_homes) != s->o.id)
         return;
     const struct silence *known = x.heed.how == MAIL_HEED_SLOW ? sched_silences_rate(&s->silences->all, x.about, x.name, x.destination)
                                                                : sched_silences_find(&s->silences->all, x.about, x.name, x.destination);
@@ -243,10 +243,24 @@ static void hear(struct shard *s, const struct peer *from, const struct wire_sil
     store(s, &x);
 }
 
+/* A deliverer has a new login for the destination. This shard does its part of `postrider queue flush`. */
+static void try_again(struct shard *s, struct pr_slice destination)
+{
+    struct admin_request *r = sched_admin_request_new(ADMIN_WRITE);
+    if (pr_wire_gate_shard(destination, s->o.n_homes) == s->o.id)
+        (void)sched_shard_silences_write(s, r, &(struct pr_row){ROW_PROBE, destination, .gone = true});
+    sched_admin_request_unref(r);
+    sched_flush(s->sched, sched_shard_now(s), destination);
+}
+
 static void on_credit(struct shard *s, const struct peer *from, const struct wire_credit *m)
 {
-    for (size_t i = 0; i < m->n_silences; i++)
-        hear(s, from, &m->silences[i]);
+    for (size_t i = 0; i < m->n_silences; i++) {
+        if (m->silences[i].left_ms == 0)
+            try_again(s, m->silences[i].destination);
+        else
+            hear(s, from, &m->silences[i]);
+    }
 }
 
 void sched_shard_silences_forget(struct shard *s, struct admin_request *r)

@@ -266,6 +266,48 @@ def test_a_refused_login_is_not_repeated_soon(pool):
     assert int(pool.box.log("scheduler").wait("silence", dest=pool.via)[0]["for_ms"]) > 60000
 
 
+@pytest.mark.parametrize("how", ["reload", "restart"])
+def test_a_corrected_password_ends_the_pause(pool, how):
+    pool.relay.extensions.append("AUTH PLAIN")
+    pool.relay.rules["auth"] = "535 5.7.8 bad credentials"
+    login = {**pool.login(), "in_clear": True}
+    pool.configure(weight=1000, cold=False, delivery={"credentials": [login]})
+    pool.send(3, "bulk")
+    pool.expect(3, 0)
+    pool.reports("bad credentials")
+    del pool.relay.rules["auth"]
+
+    def is_paused():
+        return pool.via in pool.cli.run("backoff", "list").stdout
+
+    pool.configure(weight=999, cold=False, delivery={"credentials": [login]})
+    stays(is_paused, 3)
+    if how == "restart":
+        pool.box.processes["deliverer"].stop()
+    Path(login["password_file"]).write_text("corrected\n")
+    if how == "restart":
+        pool.box.processes["deliverer"].start()
+    else:
+        pool.configure(weight=999, cold=False, delivery={"credentials": [login]})
+    wait_until(lambda: not is_paused(), 20)
+    wait_until(lambda: pool.send(1, "bulk") or pool.relay.all(), 20, poll=0.5)
+
+
+def test_a_corrected_password_sends_what_waits_for_a_smarthost(pool):
+    pool.relay.extensions.append("AUTH PLAIN")
+    pool.relay.rules["auth"] = "535 5.7.8 bad credentials"
+    login = {**pool.login(), "in_clear": True}
+    settings = {"routes": [{"domain": "*", "via": pool.via}], "delivery": {"credentials": [login]}}
+    reload(pool.box, settings)
+    pool.send(30)
+    wait_until(lambda: "login was refused" in pool.cli.ok("dest", "list"), 20)
+    advance(120)
+    del pool.relay.rules["auth"]
+    Path(login["password_file"]).write_text("corrected\n")
+    reload(pool.box, settings)
+    pool.expect(0, 30)
+
+
 def test_the_limit_of_one_recipient_does_not_stop_the_relay(pool):
     pool.relay.rules["rcpt"] = [f"450 4.2.1 <bulk1@{pool.domain}>: daily limit exceeded"]
     pool.configure(weight=1000, cold=False)

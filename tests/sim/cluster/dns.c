@@ -1,5 +1,6 @@
 /* The name servers, in place of c-ares' sockets. Each sink has one mail exchanger; other names have only an address. */
 #include "common/net/dns/resolver_internal.h"
+#include "deliverer/shell/checkup/checkup.h"
 #include "system.h"
 
 enum { HEADER_BYTES = 12, OPT_BYTES = 11, POINTER_TO_QUESTION = 0xc00c };
@@ -15,6 +16,9 @@ struct lookup {
 };
 
 static struct pr_list lookups = {&lookups, &lookups};
+
+/* These name servers have none of our own records. */
+WRAP(struct dlv_checkup *, dlv_checkup_new, struct pr_log *log) { return NULL; }
 
 static void write_record(struct world *w, enum pr_dns_type type, struct pr_slice name, struct pr_buf *out)
 {

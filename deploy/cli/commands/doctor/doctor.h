@@ -13,7 +13,7 @@ enum doctor_verdict { DOCTOR_GOOD, DOCTOR_WARNING, DOCTOR_BAD, DOCTOR_VERDICT_NR
 struct doctor {
     const struct cli *cli;
     struct api api;        /* config is NULL if it has errors */
-    struct pr_buf servers; /* name servers in the form of dns.h; empty: those of this machine */
+    struct pr_buf servers; /* name servers in the form of blocking.h; empty: those of this machine */
     json_t *findings;      /* array of {"check", "verdict", "text", "advice", "publish"} */
     unsigned bad;
     size_t silent;      /* checks that the name servers left unanswered */
@@ -25,6 +25,9 @@ struct doctor {
 /* advice may be NULL. */
 void cli_doctor_find(struct doctor *d, const char *check, enum doctor_verdict v, const char *advice, const char *fmt,
                      ...) PR_PRINTF(5, 6);
+struct sender_finding;
+/* about: what the text is about, or "". */
+void cli_doctor_take(struct doctor *d, const char *label, const char *about, const struct sender_finding *f);
 /* Loads api.config, and checks it with the rights of the daemons. CLI_OK, or an exit code after printing why. */
 int cli_doctor_check_config(struct doctor *d);
 /* Keys, certificates and tables; a part of that check. */

@@ -1,29 +1,28 @@
 /* doctor_domain.c - asks the DNS what receivers ask it about the mail that leaves, compares that with the configuration
  * (common/delivery/sender), and says what to publish. */
-#include "common/base/text.h"
-#include "common/conf/feedback.h"
 #include "common/conf/parse/value.h"
 #include "common/delivery/sender/facts.h"
+#include "common/delivery/sender/own_domain.h"
 #include "common/delivery/sender/record_list.h"
+#include "common/net/dns/blocking.h"
 #include "common/sys/ip_text.h"
-#include "deploy/cli/base/dns.h"
-#include "deploy/cli/base/file.h"
 #include "deploy/cli/commands/doctor/pool_relays.h"
 #include "deploy/cli/commands/doctor/rehearsal.h"
 #include "deploy/cli/commands/doctor/stored_domain.h"
 
-enum { TIMEOUT_MS = 30000, SOURCE_MS = 1000, API_MS = 3000, RESOLV_CONF_MAX = 65536 };
+enum { TIMEOUT_MS = 30000, SOURCE_MS = 1000, API_MS = 3000 };
 
 struct exam {
     struct doctor *d;
     const struct pr_config *config;
     bool machine, rehearsed;
     struct rehearsal seen;
-    struct cli_dns dns;
+    struct pr_blocking_dns dns;
     struct pr_arena arena;
+    const struct sender_facts *facts; /* of the domain that is being checked */
 };
 
-static void take(struct doctor *d, const char *label, const char *about, const struct sender_finding *f)
+void cli_doctor_take(struct doctor *d, const char *label, const char *about, const struct sender_finding *f)
 {
     static const enum doctor_verdict verdicts[] = {
         [SENDER_GOOD] = DOCTOR_GOOD, [SENDER_WARNING] = DOCTOR_WARNING, [SENDER_BAD] = DOCTOR_BAD};
@@ -33,15 +32,18 @@ static void take(struct doctor *d, const char *label, const char *about, const s
                                   json_string(f->publish));
 }
 
-static void check_one(struct doctor *d, const char *label, const struct sender_facts *facts, enum sender_check check)
+static void take_mildly(struct doctor *d, const char *label, const char *about, struct sender_finding f)
+{
+    f.verdict = f.mild ? SENDER_WARNING : f.verdict;
+    cli_doctor_take(d, label, about, &f);
+}
+
+static void check_names(struct doctor *d, const struct sender_facts *facts)
 {
     struct sender_report report;
-    pr_sender_check_record(facts, check, &report);
-    for (size_t i = 0; i < report.n; i++) {
-        if (report.findings[i].mild)
-            report.findings[i].verdict = SENDER_WARNING;
-        take(d, label, check == SENDER_NAME ? "" : facts->domain.ptr, &report.findings[i]);
-    }
+    pr_sender_check_record(facts, SENDER_NAME, &report);
+    for (size_t i = 0; i < report.n; i++)
+        take_mildly(d, "reverse dns", "", report.findings[i]);
     d->silent += report.silent;
     pr_sender_report_fini(&report);
 }
@@ -65,7 +67,7 @@ static void complete(struct exam *x, struct sender_facts *facts)
     facts->n_sources = n;
     if (x->rehearsed)
         facts->relay = x->seen.route->kind == PR_ROUTE_MX ? NULL : x->seen.route->text;
-    facts->ask = cli_dns_ask;
+    facts->ask = pr_blocking_dns_ask;
     facts->data = &x->dns;
 }
 
@@ -73,12 +75,12 @@ static void complete(struct exam *x, struct sender_facts *facts)
 static void check_own_name(struct exam *x)
 {
     const char *ehlo = x->config->delivery.ehlo == NULL ? x->config->hostname : x->config->delivery.ehlo;
-    const struct policy_answer *a = cli_dns_ask(&x->dns, POLICY_A, pr_slice_str(ehlo));
+    const struct policy_answer *a = pr_blocking_dns_ask(&x->dns, POLICY_A, pr_slice_str(ehlo));
     char text[INET6_ADDRSTRLEN];
     if (pr_sender_is_from_hosts_file(a))
         return;
     if (a->n == 0 && a->status != POLICY_FAILED)
-        a = cli_dns_ask(&x->dns, POLICY_AAAA, pr_slice_str(ehlo));
+        a = pr_blocking_dns_ask(&x->dns, POLICY_AAAA, pr_slice_str(ehlo));
     if (a->n > 0)
         cli_doctor_find(x->d, "dns", DOCTOR_GOOD, NULL, "%s is %s", ehlo, pr_ip_text(a->addrs, text));
     else if (a->status != POLICY_FAILED)
@@ -95,69 +97,25 @@ static void check_own_name(struct exam *x)
         x->seen.chosen[x->seen.n++] = a->addrs[0];
 }
 
-/* An MX record may have another name for our address. */
-static const char *own_exchanger(struct exam *x, const struct sender_facts *f)
+static void on_finding(void *data, const char *path, const struct sender_finding *f)
 {
-    const char *ours = pr_sender_mx(x->config);
-    const struct policy_answer *mx = cli_dns_ask(&x->dns, POLICY_MX, f->domain),
-                               *own = cli_dns_ask(&x->dns, POLICY_A, pr_slice_str(ours));
-    for (size_t i = 0; i < mx->n; i++) {
-        const struct policy_answer *a = cli_dns_ask(&x->dns, POLICY_A, mx->texts[i]);
-        for (size_t k = 0; a->n > 0 && k < own->n + f->n_sources; k++)
-            if (memcmp(a->addrs, k < own->n ? &own->addrs[k] : &f->sources[k - own->n].addr, sizeof *a->addrs) == 0)
-                return pr_arena_cstr(&x->arena, mx->texts[i]);
-    }
-    return ours;
-}
-
-/* Receivers check SPF for the envelope sender, so they ignore the record of a domain whose mail has return paths. */
-static bool needs_spf(const struct pr_config *c, const struct sender_facts *f, const struct sender_plan *plan)
-{
-    bool needs = plan->return_path == NULL || f->spf_terms.len > 0 || f->n_keys == 0;
-    for (enum mail_class k = 0; k < MAIL_CLASS_NR; k++)
-        needs = needs || !pr_config_wants_verp(c, PR_SLICE_LIT(""), k);
-    return needs;
-}
-
-static void check_return_path(struct exam *x, struct sender_facts facts, const struct sender_record *list)
-{
-    facts.domain = pr_slice_str(list[SENDER_PATH_MX].name);
-    facts.first_spf = list[SENDER_PATH_SPF].name == NULL ? NULL : list[SENDER_PATH_SPF].value;
-    check_one(x->d, "return path", &facts, SENDER_SPF);
-    facts.hostname = own_exchanger(x, &facts);
-    check_one(x->d, "return path", &facts, SENDER_REPLIES);
+    struct exam *x = data;
+    const char *domain = x->facts->domain.ptr;
+    bool told = f->check == SENDER_NAME ? x->machine
+                                        : f->check == SENDER_SOURCE && (x->seen.nat || (x->rehearsed && x->facts->relay != NULL));
+    if (path != NULL)
+        take_mildly(x->d, "return path", path, *f);
+    else if (!told)
+        cli_doctor_take(x->d, pr_sender_check_names[f->check], x->machine && strstr(f->text, domain) == NULL ? domain : "", f);
 }
 
 static void check_domain(struct exam *x, struct sender_facts *facts)
 {
-    struct sender_record list[SENDER_RECORD_NR];
-    struct sender_report report;
     complete(x, facts);
-    const struct sender_plan plan = pr_sender_own_plan(x->config, facts->domain.ptr, facts->relay != NULL);
-    pr_sender_records(x->config, &plan, &x->arena, list);
-    facts->first_spf = plan.relayed ? NULL : list[SENDER_DOMAIN_SPF].value;
-    pr_sender_check(facts, &report);
-    unsigned bad = x->d->bad;
-    if (plan.return_path != NULL && facts->spf_terms.len == 0 && report.n > 1)
-        check_return_path(x, *facts, list);
-    const char *broken =
-        x->d->bad > bad ? plan.return_path : NULL; /* once that is mended, so is a record that includes it */
-    for (const struct sender_finding *f = report.findings; f < report.findings + report.n; f++) {
-        bool told = f->check == SENDER_NAME ? x->machine
-                    : f->check == SENDER_SOURCE
-                        ? x->seen.nat || (x->rehearsed && plan.relayed)
-                        : f->check == SENDER_SPF && broken != NULL && strstr(f->text, broken) != NULL;
-        bool uncovered = f->check == SENDER_SPF ? f->absent : f->check == SENDER_COVERED && f->verdict == SENDER_BAD;
-        if (uncovered && !needs_spf(x->config, facts, &plan))
-            cli_doctor_find(x->d, "spf", DOCTOR_GOOD, NULL, "receivers check the record of %s instead of %s",
-                            plan.return_path, plan.domain);
-        else if (!told)
-            take(x->d, pr_sender_check_names[f->check],
-                 x->machine && strstr(f->text, plan.domain) == NULL ? plan.domain : "", f);
-    }
-    cli_doctor_pool_relays(x->d, facts, x->seen.tenant, x->seen.path_domain != NULL ? x->seen.path_domain : plan.return_path);
-    x->d->silent += report.silent;
-    pr_sender_report_fini(&report);
+    x->facts = facts;
+    x->d->silent += pr_sender_check_own_domain(x->config, *facts, (struct sender_listener){on_finding, x});
+    const char *path = pr_sender_own_plan(x->config, facts->domain.ptr, facts->relay != NULL).return_path;
+    cli_doctor_pool_relays(x->d, facts, x->seen.tenant, x->seen.path_domain != NULL ? x->seen.path_domain : path);
 }
 
 static const char *own_domain(const struct pr_config *c)
@@ -171,22 +129,16 @@ static const char *own_domain(const struct pr_config *c)
 static void open_dns(struct exam *x)
 {
     uint64_t timeout_ms = x->d->cli->timeout_ms;
-    cli_dns_init(&x->dns, pr_buf_cstr(&x->d->servers),
+    pr_blocking_dns_init(&x->dns, pr_buf_cstr(&x->d->servers),
                  timeout_ms != 0 ? timeout_ms : TIMEOUT_MS + SOURCE_MS * (uint64_t)x->config->n_sources);
 }
 
 /* systemd-resolved answers for this machine's name from /etc/hosts. The servers behind it say what receivers see. */
 static void bypass_hosts_file(struct exam *x)
 {
-    struct pr_buf text = {0}, *servers = &x->d->servers;
-    if (servers->len > 0 ||
-        !pr_sender_is_from_hosts_file(cli_dns_ask(&x->dns, POLICY_A, pr_slice_str(x->config->hostname))))
-        return;
-    (void)cli_read_file("/run/systemd/resolve/resolv.conf", RESOLV_CONF_MAX, &text, NULL);
-    for (struct pr_slice rest = pr_buf_slice(&text), line; servers->len == 0 && pr_text_line(&rest, &line);)
-        if (pr_slice_eq_str(pr_slice_cut(line, ' ', &line), "nameserver"))
-            pr_buf_add(servers, line);
-    pr_buf_fini(&text);
+    if (x->d->servers.len == 0 &&
+        pr_sender_is_from_hosts_file(pr_blocking_dns_ask(&x->dns, POLICY_A, pr_slice_str(x->config->hostname))))
+        pr_blocking_dns_upstream(&x->d->servers);
 }
 
 static void gather(struct exam *x, const char *domain, bool direct, struct sender_facts *ret)
@@ -194,7 +146,7 @@ static void gather(struct exam *x, const char *domain, bool direct, struct sende
     struct api *api = &x->d->api;
     uint64_t timeout_ms = api->timeout_ms;
     pr_sender_facts(x->config, &(struct sender_mail){.domain = pr_slice_str(domain), .direct = direct}, &x->arena, ret);
-    ret->ask = cli_dns_ask;
+    ret->ask = pr_blocking_dns_ask;
     ret->data = &x->dns;
     api->quiet = api->may_lack = true;
     api->timeout_ms = API_MS;
@@ -219,7 +171,7 @@ const char *cli_doctor_mail(struct doctor *d, bool machine)
     const char *path = pr_sender_own_plan(x.config, "", !direct).return_path;
     if (to != NULL && d->running)
         cli_doctor_visit(d, path != NULL && x.seen.path_domain != NULL ? x.seen.path_domain : path);
-    cli_dns_fini(&x.dns); /* the connections may have used up its time */
+    pr_blocking_dns_fini(&x.dns); /* the connections may have used up its time */
     open_dns(&x);
     size_t doubts = d->bad + d->silent;
     if (direct ? machine || x.seen.nat : machine && !x.rehearsed)
@@ -227,13 +179,13 @@ const char *cli_doctor_mail(struct doctor *d, bool machine)
     pr_sender_sources(x.config, &(struct sender_mail){.all_pools = true, .direct = direct}, &x.arena, &all);
     complete(&x, &all);
     if ((machine || domain == NULL) && all.n_sources > 0)
-        check_one(d, "reverse dns", &all, SENDER_NAME);
+        check_names(d, &all);
     if (domain != NULL)
         check_domain(&x, &facts);
     else if (x.rehearsed && direct)
         cli_doctor_find(d, "dkim", DOCTOR_WARNING, "postrider doctor --domain DOMAIN checks one that you send from",
                         "dkim.keys names no domain, so SPF, DKIM and DMARC are not checked");
-    cli_dns_fini(&x.dns);
+    pr_blocking_dns_fini(&x.dns);
     pr_arena_fini(&x.arena);
     d->mail_fails = d->bad > bad;
     return d->bad + d->silent == doubts ? domain : NULL;

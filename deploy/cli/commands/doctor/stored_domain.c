@@ -3,7 +3,7 @@
 #include "common/base/scan.h"
 #include "common/customers/domain/inspect.h"
 #include "common/delivery/sender/facts.h"
-#include "deploy/cli/base/dns.h"
+#include "common/net/dns/blocking.h"
 
 static struct pr_slice text_of(const json_t *o, const char *key, struct pr_arena *arena)
 {
@@ -95,12 +95,12 @@ void cli_doctor_spf_include(struct doctor *d)
     struct pr_arena arena = {0};
     struct sender_facts facts;
     struct sender_report report;
-    struct cli_dns dns;
+    struct pr_blocking_dns dns;
     if (name == NULL || c->n_sources == 0)
         return;
     pr_sender_sources(c, &(struct sender_mail){.domain = pr_slice_str(name), .all_pools = true}, &arena, &facts);
-    cli_dns_init(&dns, pr_buf_cstr(&d->servers), d->api.timeout_ms);
-    facts.ask = cli_dns_ask;
+    pr_blocking_dns_init(&dns, pr_buf_cstr(&d->servers), d->api.timeout_ms);
+    facts.ask = pr_blocking_dns_ask;
     facts.data = &dns;
     pr_sender_check_record(&facts, SENDER_SPF, &report);
     for (const struct sender_finding *f = report.findings; f < report.findings + report.n; f++)
@@ -109,6 +109,6 @@ void cli_doctor_spf_include(struct doctor *d)
                             f->publish != NULL ? pr_arena_printf(&arena, "publish %s", f->publish) : f->advice,
                             "%s: %s", name, f->text);
     pr_sender_report_fini(&report);
-    cli_dns_fini(&dns);
+    pr_blocking_dns_fini(&dns);
     pr_arena_fini(&arena);
 }
