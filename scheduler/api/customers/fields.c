@@ -7,6 +7,7 @@
 #include "common/base/scan.h"
 #include "common/conf/consumers.h"
 #include "common/conf/parse/value.h"
+#include "common/customers/credential.h"
 #include "common/customers/rights.h"
 #include "common/handlebars/handlebars.h"
 #include "common/mail/heard.h"
@@ -384,6 +385,21 @@ static void write_protections(const struct cust_object *o, const char *key, stru
     write_set(o->as_credential.limits.protections, pr_mail_protection_names, MAIL_PROTECTION_NR, key, out);
 }
 
+static bool read_credential_secret(const struct given *g, struct cust_object *o)
+{
+    struct pr_slice secret, id;
+    if (!sched_field_text(g->r, g->value, g->field, &secret))
+        return false;
+    if (g->value == NULL)
+        return true;
+    if (!pr_credential_split(secret, &id) || !pr_slice_eq(id, o->name))
+        return BAD(g, "it must be pr_%.*s_ and then %d random digits, as from `openssl rand -hex %d`",
+                   PR_SLICE_ARG(o->name), CUST_RANDOM_LEN, CUST_RANDOM_LEN / 2);
+    int rc = pr_credential_hash(secret, o->as_credential.hash);
+    pr_assert(rc == 0); /* it fails only without memory */
+    return true;
+}
+
 /* ---- webhooks ---- */
 
 static bool read_url(const struct given *g, struct cust_object *o)
@@ -600,6 +616,7 @@ static const struct field {
     {CUST_CREDENTIAL, "may_set", read_may_set, write_may_set},
     {CUST_CREDENTIAL, "classes", read_allowed_classes, write_allowed_classes},
     {CUST_CREDENTIAL, "protections", read_protections, write_protections},
+    {CUST_CREDENTIAL, "secret", read_credential_secret, NULL},
     {CUST_WEBHOOK, "url", read_url, write_url},
     {CUST_WEBHOOK, "kinds", read_kinds, write_kinds},
     {CUST_WEBHOOK, "paused", read_paused, write_paused},
@@ -680,6 +697,10 @@ size_t sched_fields_compare(const struct cust_object *before, const struct cust_
     }
     pr_buf_fini(&a);
     pr_buf_fini(&b);
+    if (after->kind == CUST_CREDENTIAL)
+        n += compare_secret("secret",
+                            &(struct cust_secret){.bytes = pr_slice(before->as_credential.hash, CUST_HASH_LEN)},
+                            &(struct cust_secret){.bytes = pr_slice(after->as_credential.hash, CUST_HASH_LEN)}, out);
     if (after->kind != CUST_WEBHOOK)
         return n;
     const struct cust_webhook *was = &before->as_webhook;

@@ -170,7 +170,8 @@ static void decide(struct customer_request *q, struct request_item *item)
 {
     struct cust_object *o = &item->after;
     struct pr_buf fields = {0};
-    item->needs_secret = item->new_secret || (o->kind == CUST_CREDENTIAL && !item->stored) ||
+    bool has_secret = item->stored || json_is_string(json_object_get(item->json, "secret"));
+    item->needs_secret = item->new_secret || (o->kind == CUST_CREDENTIAL && !has_secret) ||
                          (o->kind == CUST_WEBHOOK && o->as_webhook.secret.bytes.len == 0);
     item->action = REQUEST_CREATE;
     if (!item->stored)

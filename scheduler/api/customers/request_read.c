@@ -194,6 +194,7 @@ static bool read_item(struct customer_request *q, struct request_item *item)
         return false;
     if (item->new_secret && json_is_string(json_object_get(item->json, "secret")))
         return BAD(q, item, "new_secret", "give either this or a secret");
+    trial.name = item->named.name;
     return sched_fields_read(&r, item->json, q->method != REQUEST_PATCH, &trial);
 }
 

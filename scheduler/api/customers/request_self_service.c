@@ -39,6 +39,8 @@ static bool may_have_domain(struct customer_request *q, const struct request_ite
 static bool may_have_credential(struct customer_request *q, const struct request_item *item)
 {
     struct pr_buf unused = {0};
+    if (json_is_string(json_object_get(item->json, "secret"))) /* it could be easy to guess */
+        return FORBID(q, "operators_only", "secret", "only an operator can choose a secret: omit it, and one is made");
     bool changes = item->stored && sched_fields_compare(&item->before, &item->after, &unused) > 0;
     pr_buf_fini(&unused);
     if (changes)

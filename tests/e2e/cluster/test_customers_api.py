@@ -1,5 +1,6 @@
 """Tenants, sending domains, credentials and webhooks by API, by command and by `postrider apply`, on three
 schedulers."""
+import hashlib
 import json
 import os
 import subprocess
@@ -170,6 +171,28 @@ def test_a_tenant_sees_only_its_own(c):
     assert state(c) == before and me.do("POST", "webhooks", {"url": c.url})["name"] == "mine/default"
     assert c.cli.ok("credential", "delete", secret) == "deleted credential mine/default\n"
     wait_until(lambda: me.call("GET", "tenants")[0] == 401)
+
+
+def test_a_credential_with_a_given_secret(c):
+    def admits(secret):
+        return Customers(Admin(c.nodes["queue-1"].node["admin"], token=secret)).call("GET", "tenants")[0] == 200
+
+    def put(secret, **more):
+        return c.one.call("PUT", "tenants/given", {"credentials": [{"label": "app", "secret": secret}], **more})
+
+    prefix = f"pr_{hashlib.sha256(b'given/app').hexdigest()[:16]}_"
+    first, second = (prefix + os.urandom(20).hex() for _ in range(2))
+    for wrong in ("", GIVEN, first[:-1], first.upper(), "pr_" + "0" * 16 + first[19:]):
+        status, answer = put(wrong)
+        assert status == 400 and prefix + " " in answer["error"]["message"] and first[20:50] not in str(answer)
+    status, answer = put(first)
+    assert status // 100 == 2 and first not in str(answer) and admits(first)
+    assert [x["action"] for x in put(first, dry_run=True)[1]["changes"]] == ["keep", "keep"]
+    plan = put(second, dry_run=True)[1]
+    assert plan["changes"][1]["action"] == "change" and second not in str(plan) and admits(first)
+    assert put(second)[0] == 200 and admits(second) and not admits(first)
+    assert c.one.call("PUT", "credentials/given/app", {})[0] == 200 and admits(second)
+    assert second[20:] not in c.cli.run("audit", "-o", "json").stdout
 
 
 def test_apply(c):

@@ -1,5 +1,6 @@
 """Whose a domain is, and what customers may do for themselves, on three nodes."""
 
+import hashlib
 import json
 import subprocess
 
@@ -157,6 +158,8 @@ def test_a_customer_gains_no_rights(c):
         assert me.refusal("POST", "credentials", {"label": "more", **more}) == (403, "wider_rights")
     assert me.refusal("POST", "credentials", {"label": "reader", "may_send": False}) == (403, "wider_rights")
     assert me.refusal("PATCH", "credentials/narrow/app", {"may_manage": True}) == (403, "operators_only")
+    given = f"pr_{hashlib.sha256(b'narrow/app').hexdigest()[:16]}_{'0' * 40}"
+    assert me.refusal("PATCH", "credentials/narrow/app", {"secret": given}) == (403, "operators_only")
     for method, body in (("PATCH", {"new_secret": True}), ("PUT", {"new_secret": True}), ("DELETE", None)):
         assert me.refusal(method, "credentials/narrow/wide", body) == (403, "wider_rights")
         for other in (theirs, "neighbour/default"):
