@@ -58,7 +58,7 @@ const struct cli_command cli_commands[] = {
      "Starts the three daemons with the same configuration, restarts any that exits, and stops them in order on SIGTERM or\n"
      "SIGINT. SIGHUP reloads the configuration. Logs go to standard error.\n"
      "When started as root, it runs the daemons as --user, by default postrider (or nobody).\n"},
-    {"config", "check", "[FILE]", 0, 1, TAKES(CLI_STRICT, CLI_OFFLINE, CLI_USER), CLI_SETUP, cli_cmd_config_check,
+    {"config", "check", "[FILE]", 0, 1, TAKES(CLI_STRICT, CLI_OFFLINE, CLI_USER, CLI_SECRETS_PENDING), CLI_SETUP, cli_cmd_config_check,
      "check the configuration and report errors and warnings by line",
      "An error would stop a daemon, or make it reject or delay mail. Files named in settings are checked too. As root, it\n"
      "checks with the permissions of the daemons' user: --user, else the owner of data_dir, else postrider.\n"
@@ -104,7 +104,7 @@ const struct cli_command cli_commands[] = {
      "unavailable.\n"},
     {"status", NULL, "", 0, 0, TAKES(TABLE, CLI_PLUGIN), CLI_MONITOR, cli_cmd_status, "show the health of the daemons and the size of the queue",
      "Exit code 5: something is not ready. With --check, 0: healthy; 1: there are only warnings; 2: health is degraded, or no\n"
-     "scheduler answers; 3: it cannot ask, for lack of a configuration or of rights.\n"},
+     "scheduler answers; 3: wrong arguments, or it lacks a configuration or rights. It then ends within 8 s, or --timeout.\n"},
     {"top", NULL, "", 0, 0, TAKES(CLI_ONCE, CLI_TOP), CLI_MONITOR, cli_cmd_top,
      "show live rates, queue size and the busiest destinations",
      "Refreshes every two seconds until Ctrl-C. With --once it prints once and exits.\n"},
@@ -519,10 +519,11 @@ const struct cli_command cli_commands[] = {
     {"keys", "check", "", 0, 0, TAKES(CLI_DIR, CLI_USER), CLI_CLUSTER, cli_cmd_keys_check,
      "check the permissions and contents of the key directory",
      "As root, it checks with the permissions of the daemons' user: --user, else the owner of data_dir, else postrider.\n"},
-    {"keys", "secret", "URL ENTRY...", 2, 16, TAKES(CLI_DIR), CLI_CLUSTER, cli_cmd_keys_secret,
+    {"keys", "secret", "URL ENTRY...", 2, ANY_ARGS, TAKES(CLI_DIR), CLI_CLUSTER, cli_cmd_keys_secret,
      "give a Kubernetes Secret the random entries that it lacks",
      "The Helm chart runs this in a pod. URL is the Secret's in the Kubernetes API; it is created if necessary. No entry is\n"
-     "ever replaced, and a Secret that a controller owns is left alone. --dir has the service account's token and ca.crt.\n"},
+     "ever replaced, and a Secret that a controller owns is left alone. --dir has the service account's token and ca.crt.\n"
+     "The entry SECRET/ENTRY=TENANT/LABEL is a secret for that credential, in another Secret of the namespace.\n"},
     {"backup", "now", "", 0, 0, TAKES(CLI_RESCUE, CLI_CLAIM, CLI_NO_WAIT, CLI_REASON), CLI_BACKUP, cli_cmd_backup_now,
      "make an encrypted backup in backup.to, outside the schedule", "With --rescue, run it on a scheduler that still has its data.\n"},
     {"backup", "list", "", 0, 0, TAKES(CLI_SOURCE_PLACE, CLI_NO_HEADERS), CLI_BACKUP, cli_cmd_backup_list, "list the complete backups in backup.to", NULL},

@@ -6,6 +6,7 @@
 {CLI_DRY_RUN, "campaign send", "check the list and the letter, and send nothing"},
 {CLI_LIST, "campaign send", "mailing list that the unsubscribe link leaves (default: all list mail)"},
 {CLI_CLASS, "campaign send", "transactional, normal or bulk (default)"},
+{CLI_KEEP, "apply", "make the other changes but delete nothing, and exit with 4 if objects have left the file"},
 {CLI_UNTIL, "restore", "undo what was done after this time, like 2027-01-04T09:00:00Z, or 20m for so long ago"},
 {CLI_SINCE, "backup", "just before the accident, like 2027-01-04T09:00:00Z, or 20m for so long ago"},
 {CLI_DRY_RUN, "restore", "only say what would come back; the daemons may be running"},

@@ -95,6 +95,8 @@ OPTION(CLI_MAIL, "mail", 0, "ACTION", "what to do with the tenant's queued mail:
 OPTION(CLI_ORIGIN, "origin", 0, "ORIGIN", "whose suspension to end: operator or guard")
 OPTION(CLI_PRUNE, "prune", 0, NULL,
        "also delete objects of the file's tenants that are neither in the file nor in a set")
+OPTION(CLI_SECRETS_PENDING, "secrets-pending", 0, NULL,
+       "if values come from unset variables or empty folders, check only the other settings")
 OPTION(CLI_TAKE_OVER, "take-over", 0, NULL,
        "move objects that exist already, even those of another set, into the file's set")
 OPTION(CLI_NO_SCRAM, "no-scram", 0, NULL, "store only the hash; SCRAM is then not offered to any user")

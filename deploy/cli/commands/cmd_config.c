@@ -1,11 +1,14 @@
 /* cmd_config.c - config check, show, schema, reference, explain. */
+#include <dirent.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/conf/parse/lost.h"
+#include "common/sys/file.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/check/inspect.h"
 #include "deploy/cli/client/api.h"
@@ -58,12 +61,39 @@ static int tell(const struct pr_conf_errors *e, const char *user, void *data)
     return bad ? CLI_FAILED : code;
 }
 
+/* Kubernetes mounts an optional Secret that does not exist as a folder with hidden files only. */
+static bool is_in_empty_folder(const char *file)
+{
+    char *name = pr_file_dir_of(file);
+    DIR *folder = opendir(name);
+    bool empty = folder != NULL;
+    for (const struct dirent *e; empty && (e = readdir(folder)) != NULL;)
+        empty = e->d_name[0] == '.';
+    if (folder != NULL)
+        (void)closedir(folder);
+    pr_free(name);
+    return empty;
+}
+
+/* True if values are missing, and each of them can come with a Secret. Then *ret has the messages about the rest. */
+static bool awaits_secrets(const char *file, struct pr_conf_errors **ret)
+{
+    struct pr_config *config = NULL;
+    bool awaits = pr_config_load_by(PR_CONF_BY_COMMAND, file, &config, ret) == 0 && pr_config_lost(config) != NULL;
+    for (const struct pr_conf_lost *l = awaits ? pr_config_lost(config) : NULL; l != NULL; l = l->next)
+        awaits = awaits && !l->mistaken && (l->by_variable ? getenv(l->from) == NULL : is_in_empty_folder(l->from));
+    pr_config_unref(config);
+    return awaits;
+}
+
 int cli_cmd_config_check(struct cli *c)
 {
     struct pr_buf path = {0};
     struct telling t = {c, file_of(c, &path)};
     struct cli_inspection what = {.file = t.file, .in_use = c->n_args == 0, .offline = cli_has(c, CLI_OFFLINE), .tell = tell, .data = &t};
-    int code = cli_inspect(c, &what);
+    struct pr_conf_errors *e = NULL;
+    int code = cli_has(c, CLI_SECRETS_PENDING) && awaits_secrets(t.file, &e) ? tell(e, NULL, &t) : cli_inspect(c, &what);
+    pr_conf_errors_free(e);
     pr_buf_fini(&path);
     return code;
 }

@@ -145,7 +145,7 @@ static int plan_deletions(struct apply *a)
     for (enum cust_kind kind = CUST_DOMAIN; code == CLI_OK && kind < CUST_KIND_NR; kind++) {
         code = plan_leavers(a, kind, a->deletions);
         for (size_t i = 0; code == CLI_OK && i < json_array_size(tenants); i++)
-            code = plan_strangers(a, kind, cli_api_str(json_array_get(tenants, i), "name"), true);
+            code = plan_strangers(a, kind, cli_api_str(json_array_get(tenants, i), "name"), !cli_has(a->c, CLI_KEEP));
         for (size_t i = 0; code == CLI_OK && cli_has(a->c, CLI_PRUNE) && i < a->file.n; i++)
             if (a->file.requests[i].first == 0)
                 code = plan_strangers(a, kind, a->file.requests[i].tenant, false);
@@ -157,15 +157,20 @@ static int plan_deletions(struct apply *a)
     return code;
 }
 
-static int confirm(const struct apply *a)
+static void list_deletions(const struct apply *a)
 {
     struct pr_buf list = {0};
-    if (json_array_size(a->deletions) == 0 || cli_has(a->c, CLI_YES))
-        return CLI_OK;
     for (size_t i = 0; i < json_array_size(a->deletions); i++)
         cli_change_text(json_array_get(a->deletions, i), false, &list);
     (void)fputs(pr_buf_cstr(&list), stderr);
     pr_buf_fini(&list);
+}
+
+static int confirm(const struct apply *a)
+{
+    if (json_array_size(a->deletions) == 0 || cli_has(a->c, CLI_YES) || cli_has(a->c, CLI_KEEP))
+        return CLI_OK;
+    list_deletions(a);
     if (!cli_interactive())
         return cli_fail(CLI_USAGE, "nothing was changed: add --yes to delete these objects too");
     return cli_confirm("delete these objects?") ? CLI_OK : cli_fail(CLI_REFUSED, "nothing was changed");
@@ -244,7 +249,7 @@ static int change_all(struct apply *a)
     a->to.api.unconfirmed = true;
     for (size_t i = 0; code == CLI_OK && i < a->file.n; i++)
         code = carry_out(a, &a->file.requests[i]);
-    for (size_t i = 0; code == CLI_OK && i < json_array_size(a->deletions); i++)
+    for (size_t i = 0; code == CLI_OK && !cli_has(a->c, CLI_KEEP) && i < json_array_size(a->deletions); i++)
         code = delete_one(a, json_array_get(a->deletions, i));
     for (size_t i = 0; i < json_array_size(a->done); i++)
         n += !is_kept(json_array_get(a->done, i));
@@ -254,6 +259,11 @@ static int change_all(struct apply *a)
         cli_api_confirm(&a->to.api, &a->to.node);
     if (code != CLI_OK && n > 0)
         return cli_fail(CLI_PARTIAL, "only a part of the changes was made: run the command again");
+    if (code == CLI_OK && cli_has(a->c, CLI_KEEP) && json_array_size(a->deletions) > 0) {
+        list_deletions(a);
+        return cli_fail(CLI_REFUSED, "these objects have left the file, but are still in use: delete them with --yes "
+                                     "instead of --keep, or with customers.allowDelete in the Helm chart");
+    }
     if (code == CLI_OK && n == 0)
         cli_note("the cluster matches the file");
     return code;
@@ -274,6 +284,8 @@ int cli_cmd_apply(struct cli *c)
     if (!cli_has(c, CLI_FILE))
         return cli_fail(CLI_USAGE,
                         "usage: postrider apply -f FILE (to reload the configuration: postrider config apply)");
+    if (cli_has(c, CLI_KEEP) && (cli_has(c, CLI_YES) || cli_has(c, CLI_PRUNE)))
+        return cli_fail(CLI_USAGE, "--keep deletes nothing: omit it, or --yes and --prune");
     struct apply a = {.c = c,
                       .to.reason = c->values[CLI_REASON],
                       .named = json_object(),

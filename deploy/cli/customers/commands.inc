@@ -124,7 +124,7 @@
      "change a stored template", "Queued mail stays as it is.\n" TEMPLATE_FIELDS},
     {"template", "delete", "TEMPLATE", 1, 1, TAKES(WISHES), CLI_CUSTOMERS, cli_cmd_customer_delete,
      "delete a stored template", NULL},
-    {"apply", NULL, "", 0, 0, TAKES(WISHES, CLI_FILE, CLI_YES, CLI_PRUNE, CLI_TAKE_OVER), CLI_CUSTOMERS,
+    {"apply", NULL, "", 0, 0, TAKES(WISHES, CLI_FILE, CLI_YES, CLI_KEEP, CLI_PRUNE, CLI_TAKE_OVER), CLI_CUSTOMERS,
      cli_cmd_apply, "make tenants and their objects match a file (-f FILE)",
      "The file is YAML or JSON with `set` (a unique name) and `tenants`, each with its fields, "
      "domains, credentials, webhooks\n"

@@ -27,7 +27,7 @@ podSecurityContext: {}        # merged into that of every pod
 # The Secret with the admin token, the secrets with which pods join the cluster, and the recovery key of backups. A Job makes
 # RELEASE-postrider-keys, or adds what it lacks. It never changes an entry.
 keys:
-  existingSecret: ""          # your own instead; then there is no Job
+  existingSecret: ""          # your own instead
 
 # TLS for the admin API, the dashboard and the schedulers' metrics. Postrider's own pods encrypt their calls without it;
 # other clients then send their tokens in clear.
@@ -52,10 +52,11 @@ publish:
   tlsSecretName: ""           # of an Ingress; default: SERVICE-public-tls
   parentRefs: []              # of an HTTPRoute
 
-# Stored tenants, as in the file of `postrider apply`. A Job applies them after each install and upgrade.
+# Stored tenants, as in the file of `postrider apply`. A Job applies them after each install, upgrade and rollback.
+# A credential with secretRef: {name: SECRET, key: password} has its secret from there; with create: true, a Job makes that entry.
 customers:
   tenants: []
-  allowDelete: false          # true: what leaves this list is deleted, domains with their keys. false: the Job refuses then
+  allowDelete: false          # true: what leaves this list is deleted, domains with their keys. false: it stays, and the Job fails
   env: []                     # for ${env:NAME} in the list, such as a webhook's secret
   envFrom: []
 
@@ -152,8 +153,7 @@ deliverer:
   envFrom: []
   podSpec: {}
 
-# Before `helm upgrade` changes anything, a Job checks the new configuration. It mounts what all pods mount, so it waits in vain for
-# a Secret that this same upgrade creates: then use `helm upgrade --no-hooks`.
+# Before `helm upgrade` changes anything, a Job checks the new configuration. It does without Secrets that are not there yet.
 upgradeCheck: true
 
 # Encrypted backups that the schedulers make. One of them and the release's Secret are enough to restore: docs/start/kubernetes.md

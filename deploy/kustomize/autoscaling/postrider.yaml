@@ -56,6 +56,11 @@ spec:
               app.kubernetes.io/name: postrider
               app.kubernetes.io/instance: "postrider"
               app.kubernetes.io/component: test
+        - podSelector:
+            matchLabels:
+              app.kubernetes.io/name: postrider
+              app.kubernetes.io/instance: "postrider"
+              app.kubernetes.io/component: customers
         - namespaceSelector:
             matchLabels:
               kubernetes.io/metadata.name: monitoring
@@ -279,6 +284,20 @@ data:
       shards: 12
     reload_on_change: true
     runtime_dir: /run/postrider
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: postrider-customers
+  labels:
+    app.kubernetes.io/component: customers
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/version: 0.7.0
+data:
+  tenants.yaml: |
+    set: helm
+    tenants: []
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
@@ -836,7 +855,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/version: 0.7.0
   annotations:
-    helm.sh/hook: pre-install,pre-upgrade
+    helm.sh/hook: pre-install,pre-upgrade,pre-rollback
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed
     helm.sh/hook-weight: "-3"
@@ -852,12 +871,12 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/version: 0.7.0
   annotations:
-    helm.sh/hook: pre-install,pre-upgrade
+    helm.sh/hook: pre-install,pre-upgrade,pre-rollback
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed
     helm.sh/hook-weight: "-3"
 rules:
-  - {apiGroups: [""], resources: [secrets], resourceNames: [postrider-keys], verbs: [get, patch]}
+  - {apiGroups: [""], resources: [secrets], resourceNames: ["postrider-keys"], verbs: [get, patch]}
   # Kubernetes cannot limit this right to a name.
   - {apiGroups: [""], resources: [secrets], verbs: [create]}
 ---
@@ -871,13 +890,133 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/version: 0.7.0
   annotations:
-    helm.sh/hook: pre-install,pre-upgrade
+    helm.sh/hook: pre-install,pre-upgrade,pre-rollback
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed
     helm.sh/hook-weight: "-3"
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: postrider-keys}
 subjects:
   - {kind: ServiceAccount, name: postrider-keys, namespace: postrider}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: postrider-customers
+  labels:
+    app.kubernetes.io/component: customers
+    app.kubernetes.io/instance: postrider
+    app.kubernetes.io/name: postrider
+    app.kubernetes.io/version: 0.7.0
+  annotations:
+    helm.sh/hook: post-install,post-upgrade,post-rollback
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
+    helm.sh/hook-weight: "0"
+spec:
+  # A scheduler may be replaced just then. Mistakes in the file (2) and conflicts (4) do not go away.
+  backoffLimit: 6
+  podFailurePolicy:
+    rules:
+      - {action: FailJob, onExitCodes: {containerName: apply, operator: In, values: [2, 4]}}
+  ttlSecondsAfterFinished: 300
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/component: customers
+        app.kubernetes.io/instance: postrider
+        app.kubernetes.io/name: postrider
+    spec:
+      restartPolicy: Never
+      
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      serviceAccountName: postrider
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      initContainers:
+        - name: wait
+          command: [postrider, wait, leaders, --timeout, 10m]
+          image: postrider:0.7.0
+          imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            
+            - {name: config, mountPath: /etc/postrider/config, readOnly: true}
+            - {name: keys, mountPath: /etc/postrider/keys, readOnly: true}
+            - {name: run, mountPath: /run/postrider}
+            - {name: data, mountPath: /var/lib/postrider}
+            - {name: customers, mountPath: /etc/postrider/customers, readOnly: true}
+          env:
+            - name: POSTRIDER_CONFIG
+              value: /etc/postrider/config/postrider.yaml
+            # With these variables `config check` warns if a trusted network contains pods or nodes.
+            - name: POSTRIDER_POD_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: POSTRIDER_NODE_IP
+              valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+            # The command asks any scheduler, and the others through that one.
+            - {name: POSTRIDER_ADMIN, value: "postrider-scheduler.postrider.svc:7104"}
+          resources: {requests: {cpu: 50m, memory: 64Mi}, limits: {memory: 256Mi}}
+      containers:
+        - name: apply
+          # Names only: other forms of output have the secrets of new credentials.
+          command: [postrider, apply, -f, /etc/postrider/customers/tenants.yaml, -o, name, --keep]
+          image: postrider:0.7.0
+          imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            
+            - {name: config, mountPath: /etc/postrider/config, readOnly: true}
+            - {name: keys, mountPath: /etc/postrider/keys, readOnly: true}
+            - {name: run, mountPath: /run/postrider}
+            - {name: data, mountPath: /var/lib/postrider}
+            - {name: customers, mountPath: /etc/postrider/customers, readOnly: true}
+          env:
+            - name: POSTRIDER_CONFIG
+              value: /etc/postrider/config/postrider.yaml
+            # With these variables `config check` warns if a trusted network contains pods or nodes.
+            - name: POSTRIDER_POD_IP
+              valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - name: POSTRIDER_NODE_IP
+              valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+            # The command asks any scheduler, and the others through that one.
+            - {name: POSTRIDER_ADMIN, value: "postrider-scheduler.postrider.svc:7104"}
+          terminationMessagePolicy: FallbackToLogsOnError
+          resources: {requests: {cpu: 50m, memory: 64Mi}, limits: {memory: 256Mi}}
+      volumes:
+        
+        - name: config
+          configMap: {name: postrider}
+        - name: customers
+          configMap: {name: postrider-customers}
+        - name: data
+          emptyDir: {}
+        - name: run
+          emptyDir: {}
+        - name: keys
+          projected:
+            defaultMode: 0440
+            sources:
+              - secret:
+                  name: postrider-keys
+                  items:
+                    - {key: admin.token, path: admin.token}
+                    - {key: ingress.secret, path: ingress.secret}
+                    - {key: deliverer.secret, path: deliverer.secret}
 ---
 apiVersion: batch/v1
 kind: Job
@@ -889,7 +1028,7 @@ metadata:
     app.kubernetes.io/name: postrider
     app.kubernetes.io/version: 0.7.0
   annotations:
-    helm.sh/hook: pre-install,pre-upgrade
+    helm.sh/hook: pre-install,pre-upgrade,pre-rollback
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed
     helm.sh/hook-weight: "-2"
@@ -918,8 +1057,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: keys
-          command: [postrider, keys, secret, "https://kubernetes.default.svc/api/v1/namespaces/postrider/secrets/postrider-keys",
-                    admin.token, no.token, ingress.secret, deliverer.secret, no.secret, recovery.key]
+          command: ["postrider","keys","secret","https://kubernetes.default.svc/api/v1/namespaces/postrider/secrets/postrider-keys","admin.token","no.token","ingress.secret","deliverer.secret","no.secret","recovery.key"]
           image: postrider:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext:

@@ -159,10 +159,11 @@ class Release:
     # ---- what the kubelet does
 
     def _value_from(self, pod, container):
-        """The variables that have the pod's name, or an entry of the Secret."""
+        """The variables that have the pod's name, or an entry of a Secret."""
         sources = {e["name"]: e.get("valueFrom", {}) for e in container["env"]}
-        keys = {name: source.get("secretKeyRef", {}).get("key") for name, source in sources.items()}
-        return ({name: self.secret[key].decode() for name, key in keys.items() if key in self.secret}
+        refs = {name: source["secretKeyRef"] for name, source in sources.items() if "secretKeyRef" in source}
+        entries = {name: self.secrets.get(ref["name"], {"data": {}})["data"].get(ref["key"]) for name, ref in refs.items()}
+        return ({name: base64.b64decode(entry).decode() for name, entry in entries.items() if entry}
                 | {name: pod for name, source in sources.items() if source.get("fieldRef") == {"fieldPath": "metadata.name"}})
 
     def _lay_out(self, pod, spec):
@@ -178,8 +179,8 @@ class Release:
                     f.write(secret[item["key"]])
                 os.chmod(path, 0o440)
         for volume in (v for v in spec["volumes"] if v["name"].startswith("secret-")):
-            source, folder = volume["secret"], os.path.join(root, volume["name"].removeprefix("secret-"))
-            files = self.mounted[source["secretName"]]
+            source, folder = volume.get("secret", {"optional": True}), os.path.join(root, volume["name"].removeprefix("secret-"))
+            files = self.mounted.get(source.get("secretName"), {}) if source.get("optional") else self.mounted[source["secretName"]]
             os.makedirs(folder, exist_ok=True)
             for item in source.get("items", [{"key": name, "path": name} for name in files]):
                 with open(os.open(os.path.join(folder, item["path"]), os.O_WRONLY | os.O_CREAT, 0o640), "wb") as f:

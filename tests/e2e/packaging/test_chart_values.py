@@ -1,5 +1,6 @@
 """What the chart's values make, for those who keep them in Git. test_chart.py checks that Kubernetes would admit it."""
 
+import base64
 import os
 import re
 import shutil
@@ -8,6 +9,7 @@ import subprocess
 import pytest
 import yaml
 
+from harness.admin import Admin
 from harness.box import ROOT
 from harness.chart import CHART, HELMS, Release, helm, pods, render
 
@@ -130,6 +132,10 @@ def test_https_and_public_names(kind):
         ({"publish": {"kind": "HTTPRoute", "hosts": {"inject": "a.example"}}, "config": HTTP}, "which Gateway"),
         ({"backup": {"to": "s3://b/p"}}, "credentialsSecret"),
         ({"backup": {"to": "/backups"}}, "sharedClaim"),
+        (
+            {"customers": {"tenants": [{"name": "a", "credentials": [{"secret": "x", "secretRef": {"name": "s"}}]}]}},
+            "a/default has both",
+        ),
     ],
 )
 def test_says_what_is_missing(values, said):
@@ -175,11 +181,70 @@ def test_tenants_from_values(release):
     release.wait_ready()
     code, said = apply(tenants=[WIKI, {"name": "shop"}])
     assert code == 0 and "pr_" not in said and tenants() == ["shop", "wiki"], said
-    code, said = apply(tenants=[{"name": "shop"}])
-    assert code == 2 and "wiki.example" in said and tenants() == ["shop", "wiki"], said
+    code, said = apply(tenants=[{"name": "shop", "rate": "7/s"}])
+    assert code == 4 and "wiki.example" in said and "allowDelete" in said and tenants() == ["shop", "wiki"], said
+    assert "7/s" in release.postrider("tenant", "show", "shop").stdout
+    code, said = apply(tenants=[])
+    assert code == 4 and "shop" in said and tenants() == ["shop", "wiki"], said
     assert apply(tenants=[{"name": "shop"}], allowDelete=True)[0] == 0
     assert release.postrider("domain", "show", "wiki.example").returncode != 0
+    assert apply(tenants=[], allowDelete=True)[0] == 0 and not tenants()
     release.stop()
+
+
+def test_each_revision_runs_the_job():
+    docs = render()
+    hooks = named(docs, "Job")["customers"]["metadata"]["annotations"]["helm.sh/hook"]
+    assert set(hooks.split(",")) == {"post-install", "post-upgrade", "post-rollback"}
+    assert "component: customers" in yaml.safe_dump(named(docs, "NetworkPolicy")["scheduler"])
+
+
+def test_credentials_share_secrets(release):
+    def status_with(secret, key):
+        token = base64.b64decode(release.secrets[secret]["data"][key]).decode()
+        return Admin(release.admin(release.SCHEDULERS[0]).address, token=token).status_of("/api/v2/tenants")
+
+    credentials = [
+        {"label": "app", "secretRef": {"name": "mail", "create": True}},
+        {"secretRef": {"name": "mail", "key": "other", "create": True}},
+        {"label": "own", "secretRef": {"name": "sealed"}},
+    ]
+    release.apply({**release.values, "customers": {"tenants": [{"name": "wiki", "credentials": credentials}]}})
+    release.start(release.SCHEDULERS[0])
+    release.wait_ready()
+    assert release.make_secret()[0] == 0 and "sealed" not in release.secrets
+    made = dict(release.secrets["mail"]["data"])
+    assert release.make_secret()[0] == 0 and release.secrets["mail"]["data"] == made
+    release.secrets["sealed"] = {"data": {"password": base64.b64encode(b"correct horse battery")}}
+    code, said = release.run_once("customers")
+    assert code == 2 and "horse" not in said, said
+    own = re.search(r"pr_\w{16}_", said)[0] + os.urandom(20).hex() + "\n"
+    release.secrets["sealed"] = {"data": {"password": base64.b64encode(own.encode())}}
+    code, said = release.run_once("customers")
+    assert code == 0 and "pr_" not in said, said
+    assert status_with("mail", "password") == status_with("mail", "other") == 200
+    release.stop()
+
+
+def test_the_check_does_without_the_secrets_of_the_release(release):
+    def check(secret, **more):
+        config = {"feedback": {"keys": [{"secret": secret}], "verp": {"classes": ["bulk"], "domain": "b.example"}}}
+        config |= {"dkim": {"keys": [{"domain": "a.example", "selector": "s", "key_file": "/etc/postrider/new/key"}]}}
+        values = {**release.values, "secretMounts": {"new": "new"}, "config": config | more.pop("config", {}), **more}
+        shutil.rmtree(f"{release.dir}/upgrade", ignore_errors=True)
+        return release.check_upgrade(values)
+
+    file, variable = "file:/etc/postrider/new/feedback", "${env:FEEDBACK}"
+    env = [{"name": "FEEDBACK", "valueFrom": {"secretKeyRef": {"name": "new", "key": "feedback"}}}]
+    for code, said in (check(file), check(variable, env=env), check(variable, ingress={"env": env})):
+        assert code == 0, said
+    assert check(variable)[0] == 1
+    code, said = check(file, config={"routes": [{"domain": "a.example", "via": "mx", "pool": "newz"}]})
+    assert code == 1 and "newz" in said
+    release.mounted["new"] = {"another": b"file"}
+    assert check(file)[0] == 1
+    sealed = {"apiVersion": "bitnami.com/v1alpha1", "kind": "SealedSecret", "metadata": {"name": "new"}}
+    assert check(file, extraObjects=[sealed])[0] == 0
 
 
 def test_a_version_with_a_revision(tmp_path):

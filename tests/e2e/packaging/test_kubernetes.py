@@ -5,8 +5,9 @@ The image is built by the page's line, on a Debian from debootstrap under the na
 build/kubernetes/image.tar; POSTRIDER_IMAGE names such a file to use instead, or a folder of programs to make one of. The previous
 release is built from the history.
 
-`-k runbook` runs only the accidents, and `-k released` only the upgrades."""
+`-k runbook` runs only the accidents, `-k released` only the upgrades, and `-k test_git` only tenants and Secrets from Git."""
 import base64
+import itertools
 import json
 import os
 import re
@@ -88,7 +89,7 @@ class Reader:
         assert "Succeeded" in said.stdout
 
     def dkim_records(self):
-        return re.findall(r"p=[\w+/]{40}", self.run(printed("credential rotate")[1]).stdout)
+        return re.findall(r"p=[\w+/]{40}", self.run(printed("get secret wiki-mail")[1]).stdout)
 
     def lose_volumes(self, *numbers):
         for line in printed("--wait=false"):
@@ -267,7 +268,7 @@ def test_a_tenant_submits(reader, installed):
     reader.set("ingress.submission", True)
     reader.upgrade()
     reader.run(printed("create namespace")[2])
-    secret, = set(re.findall(r"pr_\w+", reader.run(printed("credential rotate")[0]).stdout))
+    secret, = set(re.findall(r"pr_\w+", reader.run(printed("get secret wiki-mail")[0]).stdout))
     with wait_until(lambda: reader.smtp(587), 120, "port 587", poll=1) as c:
         c.starttls()
         c.ehlo()
@@ -550,6 +551,89 @@ def test_released_goes_back_upgrades_and_restores_from_its_cron_job(reader):
     assert reader.dkim_records() == records != []
     assert reader.run(f"{POSTRIDER} status", check=False).stdout.count("master_key_missing") == 0
     reader.take_all_mail()
+
+
+class Git:
+    """A release of one pod for each role in the namespace `git`, with the page's tenant. Its other Secrets are in the release."""
+
+    KUBECTL, HELM = "kubectl -n git", "helm -n git"
+
+    def __init__(self, reader):
+        self.reader, self.run = reader, reader.run
+        self.own = self.run(re.search("`(echo pr_.*?)`", text_of("tenants.md"))[1].replace("wiki/app", "wiki/own")).stdout.strip()
+        reader.first_values()
+        for role in ("scheduler", "ingress", "deliverer"):
+            reader.set(f"{role}.replicas", 1)
+        reader.set("scheduler.shards", 1)
+        reader.set("customers", yaml.safe_load(block(PAGE, "customers:"))["customers"])
+        self.wiki, = reader.values["customers"]["tenants"]
+        self.wiki["rate"] = "100/min"
+        self.wiki["credentials"].append({"label": "own", "secretRef": {"name": "ours", "key": "own"}})
+        self.files = {"own": self.own}
+        reader.set("extraObjects", [{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "ours"}, "stringData": self.files}])
+        reader.set("secretMounts", {"ours": "ours"})
+        self.add_key("first")
+        self.run("kubectl create namespace git")
+
+    def add_key(self, name):
+        self.files[name] = name * 10
+        self.reader.set("config.feedback.keys", [{"secret": f"file:/etc/postrider/ours/{name}"}])
+
+    def upgrade(self, **kw):
+        return self.run(f"{self.HELM} upgrade --install postrider deploy/helm/postrider -f my-values.yaml", **kw)
+
+    def sync(self):
+        """In the order of Argo CD, which also runs the hooks of an upgrade at first, and waits for each."""
+        def wave(d):
+            notes = d["metadata"].get("annotations", {})
+            events = notes.get("helm.sh/hook", "")
+            return "post-" in events, "pre-" not in events, int(notes.get("helm.sh/hook-weight", 0))
+        text = self.run(f"{self.HELM} template postrider deploy/helm/postrider -f my-values.yaml --skip-tests").stdout
+        for _, objects in itertools.groupby(sorted(filter(None, yaml.safe_load_all(text)), key=wave), wave):
+            objects = list(objects)
+            self.run(f"{self.KUBECTL} apply -f -", stdin=yaml.safe_dump_all(objects))
+            for job in (d["metadata"]["name"] for d in objects if d["kind"] == "Job"):
+                self.run(f"{self.KUBECTL} wait --for=condition=complete --timeout 5m job/{job} || {{ {self.KUBECTL} logs job/{job}; false; }}")
+
+    def made(self):
+        return self.run(printed("get secret wiki-mail")[0].replace("-n mail", "-n git")).stdout
+
+    def rate_for(self, secret):
+        """None: the secret is refused."""
+        address = self.run(f"{self.KUBECTL} get pod postrider-scheduler-0 -o jsonpath='{{.status.podIP}}'").stdout
+        status, body, _ = self.reader.node.inside(lambda: Admin(f"{address}:7104", token=secret).request("GET", "/api/v2/tenants/wiki"))
+        assert status in (200, 401), body
+        return json.loads(body)["rate"] if status == 200 else None
+
+
+def test_git_a_first_sync_brings_its_secrets(reader):
+    git = Git(reader)
+    git.sync()
+    assert git.rate_for(git.made()) == git.rate_for(git.own) == "100/min"
+    reader.run("kubectl delete namespace git")
+
+
+def test_git_each_revision_applies_its_tenants(reader):
+    git = Git(reader)
+    git.upgrade()
+    made = git.made()
+    assert git.rate_for(made) == git.rate_for(git.own) == "100/min"
+
+    git.wiki["rate"], git.files["own"] = "1/min", git.own[:20] + "0123456789" * 4
+    git.add_key("second")
+    git.upgrade()
+    assert git.rate_for(made) == git.rate_for(git.files["own"]) == "1/min" and git.rate_for(git.own) is None
+    reader.run(f"{git.HELM} rollback postrider 1")
+    assert git.rate_for(made) == git.rate_for(git.own) == "100/min" and git.rate_for(git.files["own"]) is None
+
+    reader.set("customers.tenants", [])
+    assert git.upgrade(check=False).returncode != 0 and git.rate_for(made) == "100/min"
+    said = reader.run(inline(f"{KUBECTL} logs job/postrider-customers").replace("-n mail", "-n git")).stdout
+    assert "wiki/app" in said and "customers.allowDelete" in said
+    reader.set("customers.allowDelete", True)
+    git.upgrade()
+    assert git.rate_for(made) is None
+    reader.run("kubectl delete namespace git")
 
 
 def test_the_demo(reader):

@@ -278,9 +278,6 @@ readinessProbe: {httpGet: {path: "/readyz?exclude=not-stopping", port: admin}, p
 - name: admin-tls
   secret:
     secretName: {{ . }}
-    {{- if and (eq $role "upgrade") ($root.Values.adminTls.certManager).enabled }}
-    optional: true # this upgrade may be the one that orders it
-    {{- end }}
     defaultMode: 0440
     items:
       - {key: tls.crt, path: tls.crt}

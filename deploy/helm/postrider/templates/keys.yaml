@@ -3,9 +3,22 @@
 {{- if eq (toString .Values.keys.joinSecrets) "false" | or (and $hasBusKeys (not .Values.keys.joinSecrets)) }}
 {{- fail (printf "The Secret %s has the bus keys of make-keys.sh, which this chart does not use. First upgrade with the chart and image of 0.6.0 and keys.joinSecrets: true, and wait until all pods are replaced. If it is your own Secret, add ingress.secret, deliverer.secret and no.secret before that. Then repeat this upgrade with keys.joinSecrets: true. CHANGELOG.md has the steps." $name) }}
 {{- end }}
-{{- /* A Job makes the Secret, because random values in a manifest would differ each time. Without Helm its objects are ordinary ones. */}}
+{{- /* A Job makes the Secrets, because random values in a manifest would differ each time. Without Helm its objects are ordinary ones. */}}
+{{- $url := printf "https://kubernetes.default.svc/api/v1/namespaces/%s/secrets/%s" .Release.Namespace $name }}
+{{- $secrets := list }}
+{{- $entries := list }}
 {{- if not .Values.keys.existingSecret }}
-{{- $before := include "postrider.hookMetadata" (list . "keys" "pre-install,pre-upgrade" "-3") }}
+{{- $secrets = list $name }}
+{{- $entries = list "admin.token" "no.token" "ingress.secret" "deliverer.secret" "no.secret" "recovery.key" }}
+{{- end }}
+{{- range (include "postrider.customers" . | fromJson).secrets }}{{ if .create }}
+{{- $secrets = append $secrets .name }}
+{{- $entries = append $entries (printf "%s/%s=%s" .name .key .credential) }}
+{{- end }}{{ end }}
+{{- if $entries }}
+{{- $name = printf "%s-keys" (include "postrider.fullname" .) }}
+{{- $events := "pre-install,pre-upgrade,pre-rollback" }}
+{{- $before := include "postrider.hookMetadata" (list . "keys" $events "-3") }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -19,7 +32,7 @@ metadata:
   name: {{ $name }}
   {{- $before | nindent 2 }}
 rules:
-  - {apiGroups: [""], resources: [secrets], resourceNames: [{{ $name }}], verbs: [get, patch]}
+  - {apiGroups: [""], resources: [secrets], resourceNames: {{ uniq $secrets | toJson }}, verbs: [get, patch]}
   # Kubernetes cannot limit this right to a name.
   - {apiGroups: [""], resources: [secrets], verbs: [create]}
 ---
@@ -36,7 +49,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ $name }}
-  {{- include "postrider.hookMetadata" (list . "keys" "pre-install,pre-upgrade" "-2") | nindent 2 }}
+  {{- include "postrider.hookMetadata" (list . "keys" $events "-2") | nindent 2 }}
 spec:
   backoffLimit: 3
   ttlSecondsAfterFinished: 300
@@ -46,8 +59,7 @@ spec:
       {{- include "postrider.jobPodSpec" (list . "keys") | nindent 6 }}
       containers:
         - name: keys
-          command: [postrider, keys, secret, "https://kubernetes.default.svc/api/v1/namespaces/{{ .Release.Namespace }}/secrets/{{ $name }}",
-                    admin.token, no.token, ingress.secret, deliverer.secret, no.secret, recovery.key]
+          command: {{ concat (list "postrider" "keys" "secret" $url) $entries | toJson }}
           {{- include "postrider.bareContainer" . | nindent 10 }}
           volumeMounts:
             - {name: account, mountPath: /var/run/secrets/kubernetes.io/serviceaccount, readOnly: true}

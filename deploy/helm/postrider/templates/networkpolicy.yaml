@@ -43,10 +43,8 @@ spec:
         - podSelector:
             matchLabels: {{- include "postrider.selector" (list . "upgrade") | nindent 14 }}
         {{- end }}
-        {{- if or (.Values.customers).tenants (.Values.customers).allowDelete }}
         - podSelector:
             matchLabels: {{- include "postrider.selector" (list . "customers") | nindent 14 }}
-        {{- end }}
         {{- if .Values.backup.enabled }}
         - podSelector:
             matchLabels: {{- include "postrider.selector" (list . "backup") | nindent 14 }}

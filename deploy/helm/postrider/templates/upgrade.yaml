@@ -35,9 +35,9 @@ spec:
       # No init container: Helm does not print what those say.
       containers:
         - name: configuration
-          command: [postrider, config, check]
-          {{- include "postrider.container" (list . "upgrade") | nindent 10 }}
+          command: [postrider, config, check{{ if include "postrider.declaresVariables" . }}, --secrets-pending{{ end }}]
+          {{- include "postrider.upgradeContainer" . | nindent 10 }}
           terminationMessagePolicy: FallbackToLogsOnError
           {{- include "postrider.smallResources" . | nindent 10 }}
-      volumes: {{- include "postrider.volumes" (list . "upgrade") | nindent 8 }}
+      volumes: {{- include "postrider.upgradeVolumes" . | nindent 8 }}
 {{- end }}
