@@ -50,7 +50,7 @@ static void find_first_due(const struct sched *s, const struct dest *d, struct s
             const struct queue *q = pr_list_entry(it, const struct queue, link);
             uint64_t due = sched_campaigns_due(q);
             b->due_ms = PR_MIN(b->due_ms, due);
-            if (q->wallet == NULL && s->now.mono.ms >= d->rate_until.ms)
+            if (q->wallet == NULL && s->now.mono.ms / 1000 >= d->rate_until_s)
                 b->unthrottled_due_ms = PR_MIN(b->unthrottled_due_ms, due);
         }
     }
@@ -80,10 +80,10 @@ void sched_backlogs_each(const struct sched *s, uint32_t *cursor, size_t max, sc
 
 void sched_dest_has_rate(struct sched *s, struct pr_now now, struct pr_slice destination, struct pr_slice pool)
 {
-    enum { RATE_KEPT_MS = 5 * 60 * 1000 }; /* while nothing moves, the watchdog asks the lanes each minute */
+    enum { RATE_KEPT_S = 5 * 60 }; /* while nothing moves, the watchdog asks the lanes each minute */
     struct dest *d = sched_dest_find(s, destination, pool);
     if (d != NULL)
-        d->rate_until = pr_mono_add(now.mono, RATE_KEPT_MS);
+        d->rate_until_s = (uint32_t)(now.mono.ms / 1000 + RATE_KEPT_S);
 }
 
 static void describe(const struct sched *s, const struct dest *d, struct sched_dest_info *ret)

@@ -196,13 +196,13 @@ struct dest {
     uint32_t held;
     uint32_t n_flows;
     uint32_t mailing;        /* see sched_demand_marks */
+    uint32_t rate_until_s;   /* monotonic; see sched_dest_has_rate */
     uint64_t backlog;
     uint32_t weight;         /* total weight of the flows in heaps */
     uint32_t reported;       /* backlog that was last reported to the lanes */
     struct dest_demand *demand;
     struct dest_watch watch;
     struct dest_probe *probe; /* NULL until it is needed */
-    pr_mono rate_until;      /* see sched_dest_has_rate */
     pr_mono quiet_since;     /* since when the backlog has been lower than reported */
     struct pr_list dirty, quiet, waiting; /* waiting: for capacity, or for its next turn */
     struct pr_list flows;
