@@ -366,6 +366,34 @@ static void test_unsafe_changes_are_refused(void **state)
     group_fini(&g);
 }
 
+static void test_a_transfer_is_not_an_election(void **state)
+{
+    struct group g;
+    (void)state;
+    group_init(&g, 3, 10);
+    group_start(&g);
+    assert_true(group_run_until(&g, has_leader, NULL));
+    group_load(&g, 5);
+    group_check(&g);
+    for (size_t round = 0; round < 4; round++) {
+        struct node *old = group_leader(&g);
+        assert_int_equal(group_transfer(&g, a_follower(&g)->id, NULL), 0);
+        assert_true(group_run_until(&g, has_other_leader, old));
+        group_check(&g);
+    }
+    struct node *lost = group_leader(&g);
+    for (size_t i = 0; i < g.n; i++)
+        assert_int_equal(node_stats(&g.nodes[i]).elections, 0);
+    group_isolate(&g, lost->place, true);
+    assert_true(group_run_until(&g, has_other_leader, lost));
+    group_isolate(&g, lost->place, false);
+    group_load(&g, 5);
+    group_check(&g);
+    for (size_t i = 0; i < g.n; i++)
+        assert_int_equal(node_stats(&g.nodes[i]).elections, 1);
+    group_fini(&g);
+}
+
 static void test_transfer_under_load(void **state)
 {
     struct group g;
@@ -487,6 +515,7 @@ int main(void)
         cmocka_unit_test(test_election_across_terms),
         cmocka_unit_test(test_pause_begins_no_election),
         cmocka_unit_test(test_unsafe_changes_are_refused),
+        cmocka_unit_test(test_a_transfer_is_not_an_election),
         cmocka_unit_test(test_transfer_under_load),
         cmocka_unit_test(test_lost_log_is_refused),
         cmocka_unit_test(test_slow_flush_bounds_the_log),
