@@ -1,13 +1,70 @@
 # Alerts of Postrider, for `rule_files:` of Prometheus. The Helm chart makes a PrometheusRule from the same file.
 # Tests: postrider.test.yaml. Each alert has a section in docs/runbooks.md, which the annotation `runbook_url`
 # links to: put the address of your copy before it, or set monitoring.runbooks in the chart.
-# Without Kubernetes there is no label `namespace`, and each expression covers all scraped processes.
+# The labels `cluster` and `namespace` keep several clusters apart. With one cluster neither is needed.
 groups:
+  - name: postrider-objective
+    rules:
+      # The share of each class that is on time. It has no value while there is no mail.
+      - record: postrider:on_time:ratio_rate5m
+        expr: >-
+          sum by (cluster, namespace, class) (rate(postrider_objective_messages_total{result="on_time"}[5m]))
+          / (sum by (cluster, namespace, class) (rate(postrider_objective_messages_total[5m])) > 0)
+      - record: postrider:on_time:ratio_rate30m
+        expr: >-
+          sum by (cluster, namespace, class) (rate(postrider_objective_messages_total{result="on_time"}[30m]))
+          / (sum by (cluster, namespace, class) (rate(postrider_objective_messages_total[30m])) > 0)
+      - record: postrider:on_time:ratio_rate1h
+        expr: >-
+          sum by (cluster, namespace, class) (rate(postrider_objective_messages_total{result="on_time"}[1h]))
+          / (sum by (cluster, namespace, class) (rate(postrider_objective_messages_total[1h])) > 0)
+      - record: postrider:on_time:ratio_rate6h
+        expr: >-
+          sum by (cluster, namespace, class) (rate(postrider_objective_messages_total{result="on_time"}[6h]))
+          / (sum by (cluster, namespace, class) (rate(postrider_objective_messages_total[6h])) > 0)
+      - record: postrider:on_time:ratio_rate1d
+        expr: >-
+          sum by (cluster, namespace, class) (rate(postrider_objective_messages_total{result="on_time"}[1d]))
+          / (sum by (cluster, namespace, class) (rate(postrider_objective_messages_total[1d])) > 0)
+      - record: postrider:error_budget:ratio
+        expr: 1 - max by (cluster, namespace) (postrider_objective_ratio)
+      # A burn rate of 14.4 uses 2% of a month's budget in an hour, and one of 6 uses 5% in six hours. The short windows end
+      # the alert soon after the cause. A late message counts only once, so the problem keeps it firing while such mail waits.
+      - alert: PostriderTransactionalMailLate
+        expr: >-
+          count by (cluster, namespace) (
+          postrider:on_time:ratio_rate1h{class="transactional"} < on (cluster, namespace) 1 - clamp_max(14.4 * postrider:error_budget:ratio, 0.5)
+          and on (cluster, namespace) postrider:on_time:ratio_rate5m{class="transactional"} < on (cluster, namespace) 1 - clamp_max(14.4 * postrider:error_budget:ratio, 0.5)
+          and on (cluster, namespace) sum by (cluster, namespace) (increase(postrider_objective_messages_total{class="transactional",result="late"}[1h])) >= 5
+          or postrider:on_time:ratio_rate6h{class="transactional"} < on (cluster, namespace) 1 - clamp_max(6 * postrider:error_budget:ratio, 0.5)
+          and on (cluster, namespace) postrider:on_time:ratio_rate30m{class="transactional"} < on (cluster, namespace) 1 - clamp_max(6 * postrider:error_budget:ratio, 0.5)
+          and on (cluster, namespace) sum by (cluster, namespace) (increase(postrider_objective_messages_total{class="transactional",result="late"}[6h])) >= 5
+          or postrider_problems{kind="mail_late"} > 0)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Transactional mail is late"
+          description: "Far more of it misses the objective than may. `postrider status` has the share, and `postrider dest list` the reasons."
+          runbook_url: docs/runbooks.md#transactional-mail-is-late
+      - alert: PostriderErrorBudgetBurn
+        expr: >-
+          postrider:on_time:ratio_rate1d{class="transactional"} < on (cluster, namespace) 1 - clamp_max(2 * postrider:error_budget:ratio, 0.5)
+          and on (cluster, namespace) postrider:on_time:ratio_rate1h{class="transactional"} < on (cluster, namespace) 1 - clamp_max(2 * postrider:error_budget:ratio, 0.5)
+          and on (cluster, namespace) sum by (cluster, namespace) (increase(postrider_objective_messages_total{class="transactional",result="late"}[1d])) >= 5
+          unless on (cluster, namespace) max_over_time(ALERTS{alertname="PostriderTransactionalMailLate",alertstate="firing"}[1h])
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Only {{ $value | humanizePercentage }} of the last day's transactional mail was on time"
+          description: "That is over twice as much late mail as the objective allows."
+          runbook_url: docs/runbooks.md#transactional-mail-is-late
   - name: postrider
     rules:
       - alert: PostriderNoLeader
         expr: >-
-          max by (namespace, shard) (postrider_raft_has_leader) == 0
+          max by (cluster, namespace, shard) (postrider_raft_has_leader) == 0
         for: 30s
         labels:
           severity: critical
@@ -17,13 +74,13 @@ groups:
           runbook_url: docs/runbooks.md#a-shard-has-no-leader
       - alert: PostriderLeaderFlapping
         expr: >-
-          sum by (namespace, shard) (increase(postrider_raft_leader_changes_total[15m])) > 3
+          sum by (cluster, namespace) (postrider_problems{kind="leader_flapping"}) > 0
         for: 0s
         labels:
           severity: warning
         annotations:
-          summary: "Shard {{ $labels.shard }} changes its leader too often"
-          description: "The leader has changed more than three times in 15 minutes: a disk, a network or a processor is too slow."
+          summary: "A shard keeps losing its leader"
+          description: "There were four unplanned elections within 15 minutes: schedulers crash, or a disk, network or processor is too slow."
           runbook_url: docs/runbooks.md#leaders-change-again-and-again
       - alert: PostriderTargetDown
         expr: >-
@@ -35,9 +92,30 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           description: "Prometheus cannot scrape this process of Postrider. A cluster of three schedulers works without one of them, but not without two."
           runbook_url: docs/runbooks.md#a-node-is-down
+      # Service discovery drops a process that is gone, so PostriderTargetDown misses these two.
+      - alert: PostriderNoIngress
+        expr: >-
+          max by (cluster, namespace) (postrider_bus_peers{role="ingress"}) == 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "No ingress is running"
+          description: "Nobody can submit mail. Queued mail is still delivered."
+          runbook_url: docs/runbooks.md#no-ingress-or-no-scheduler-is-running
+      - alert: PostriderNoScheduler
+        expr: >-
+          count by (cluster, namespace) (postrider_build_info) unless count by (cluster, namespace) (postrider_build_info{role="scheduler"})
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "No scheduler is running"
+          description: "No mail is accepted or delivered."
+          runbook_url: docs/runbooks.md#no-ingress-or-no-scheduler-is-running
       - alert: PostriderQuorumAtRisk
         expr: >-
-          max by (namespace, shard) (postrider_raft_voters{state="down"}) > 0
+          max by (cluster, namespace, shard) (postrider_raft_voters{state="down"}) > 0
         for: 2m
         labels:
           severity: warning
@@ -47,7 +125,7 @@ groups:
           runbook_url: docs/runbooks.md#a-node-is-down
       - alert: PostriderReplicaBehind
         expr: >-
-          max by (namespace, shard, peer) (postrider_raft_peer_lag_entries) > 10000
+          max by (cluster, namespace, shard, peer) (postrider_raft_peer_lag_entries) > 10000
         for: 10m
         labels:
           severity: warning
@@ -58,8 +136,8 @@ groups:
       # PostriderNoLeader needs a replica that is scraped. The median keeps a node that is cut off from raising this.
       - alert: PostriderShardUnreachable
         expr: >-
-          quantile by (namespace) (0.5, postrider_cluster_shards_leaderless) >= 1
-          unless on (namespace) max by (namespace, shard) (postrider_raft_has_leader) == 0
+          quantile by (cluster, namespace) (0.5, postrider_cluster_shards_leaderless) >= 1
+          unless on (cluster, namespace) max by (cluster, namespace, shard) (postrider_raft_has_leader) == 0
         for: 1m
         labels:
           severity: critical
@@ -69,7 +147,7 @@ groups:
           runbook_url: docs/runbooks.md#a-shard-has-no-leader
       - alert: PostriderTooFewCopies
         expr: >-
-          max by (namespace) (postrider_cluster_shards_short_of_copies) > 0
+          max by (cluster, namespace) (postrider_cluster_shards_short_of_copies) > 0
         for: 30m
         labels:
           severity: warning
@@ -79,7 +157,7 @@ groups:
           runbook_url: docs/runbooks.md#a-shard-has-too-few-copies
       - alert: PostriderMovesDoNotEnd
         expr: >-
-          max by (namespace) (postrider_cluster_shards_moving) > 0
+          max by (cluster, namespace) (postrider_cluster_shards_moving) > 0
         for: 6h
         labels:
           severity: warning
@@ -89,7 +167,7 @@ groups:
           runbook_url: docs/runbooks.md#a-move-does-not-end
       - alert: PostriderCommitSlow
         expr: >-
-          histogram_quantile(0.99, sum by (namespace, le) (rate(postrider_raft_commit_duration_seconds_bucket[5m]))) > 0.25
+          histogram_quantile(0.99, sum by (cluster, namespace, le) (rate(postrider_raft_commit_duration_seconds_bucket[5m]))) > 0.25
         for: 10m
         labels:
           severity: warning
@@ -97,10 +175,12 @@ groups:
           summary: "Storing mail is slow: p99 {{ $value | humanizeDuration }}"
           description: "Clients wait this long for the reply 250."
           runbook_url: docs/runbooks.md#storing-mail-is-slow
+      # Mail also leaves late behind a limit or a warm-up, but then deliverers have connections to spare.
       - alert: PostriderDispatchLate
         expr: >-
-          histogram_quantile(0.99, sum by (namespace, le) (rate(postrider_scheduler_lateness_seconds_bucket[5m]))) > 30
-          unless on (namespace) max_over_time(postrider_scheduler_throttled{limit="rate"}[10m]) > 0
+          histogram_quantile(0.99, sum by (cluster, namespace, le) (rate(postrider_scheduler_lateness_seconds_bucket[5m]))) > 30
+          and on (cluster, namespace) sum by (cluster, namespace, source_pool) (postrider_scheduler_wanted_connections)
+          >= 0.9 * sum by (cluster, namespace, source_pool) (postrider_delivery_connections_capacity > 0)
         for: 10m
         labels:
           severity: warning
@@ -108,23 +188,23 @@ groups:
           summary: "Mail that is due leaves late: p99 {{ $value | humanizeDuration }}"
           description: "There are too few deliverers, or they are busy with slow hosts."
           runbook_url: docs/runbooks.md#mail-leaves-late
+      # A new leader needs up to a minute to learn which destinations have a rate limit.
       - alert: PostriderReadyOldest
         expr: >-
-          max by (namespace) (max_over_time(postrider_queue_oldest_message_age_seconds{state="ready"}[2m])) > 300
-          unless on (namespace) max_over_time(postrider_scheduler_throttled{limit="rate"}[10m]) > 0
-        for: 1m
+          max by (cluster, namespace) (max_over_time(postrider_queue_oldest_message_age_seconds{state="unthrottled"}[1m])) > 300
+        for: 3m
         labels:
           severity: warning
         annotations:
           summary: "The oldest mail that could be sent has been due for {{ $value | humanizeDuration }}"
-          description: "A connection limit delays it, or all deliverers are busy. Failing hosts, suspensions and rate limits do not count here."
+          description: "A connection limit delays it, or all deliverers are busy. Mail for failing hosts, or under a suspension, rate limit or quota, does not count."
           runbook_url: docs/runbooks.md#mail-that-is-due-waits
       # Waiting mail proves nothing: a warm-up, a limit or a suspension may hold it as configured.
       - alert: PostriderNoDelivery
         expr: >-
-          sum by (namespace) (postrider_problems{kind="no_delivery"}) > 0
-          unless on (namespace) (rate(postrider_deliveries_total{result="delivered"}[10m]) > 0
-          unless on (namespace, instance) postrider_problems{kind="no_delivery"} > 0)
+          sum by (cluster, namespace) (postrider_problems{kind="no_delivery"}) > 0
+          unless on (cluster, namespace) (rate(postrider_deliveries_total{result="delivered"}[10m]) > 0
+          unless on (cluster, namespace, instance) postrider_problems{kind="no_delivery"} > 0)
         for: 10m
         labels:
           severity: critical
@@ -134,7 +214,7 @@ groups:
           runbook_url: docs/runbooks.md#nothing-is-delivered
       - alert: PostriderDeliveryPaused
         expr: >-
-          sum by (namespace) (max_over_time(postrider_problems{kind="delivery_paused"}[2m])) > 0
+          sum by (cluster, namespace) (max_over_time(postrider_problems{kind="delivery_paused"}[2m])) > 0
         for: 15m
         labels:
           severity: warning
@@ -144,7 +224,7 @@ groups:
           runbook_url: docs/runbooks.md#delivery-is-paused
       - alert: PostriderNoDeliverer
         expr: >-
-          sum by (namespace, source_pool) (postrider_scheduler_wanted_connections) > 0 unless on (namespace, source_pool) sum by (namespace, source_pool) (postrider_delivery_connections_capacity) > 0
+          sum by (cluster, namespace, source_pool) (postrider_scheduler_wanted_connections) > 0 unless on (cluster, namespace, source_pool) sum by (cluster, namespace, source_pool) (postrider_delivery_connections_capacity) > 0
         for: 2m
         labels:
           severity: critical
@@ -154,7 +234,7 @@ groups:
           runbook_url: docs/runbooks.md#nothing-is-delivered
       - alert: PostriderQueueGrowing
         expr: >-
-          sum by (namespace) (max_over_time(postrider_queue_messages[2m])) > 1000 and on (namespace) sum by (namespace) (rate(postrider_queue_enqueued_total[30m])) > 1.2 * sum by (namespace) (rate(postrider_queue_dequeued_total[30m]))
+          sum by (cluster, namespace) (max_over_time(postrider_queue_messages[2m])) > 1000 and on (cluster, namespace) sum by (cluster, namespace) (rate(postrider_queue_enqueued_total[30m])) > 1.2 * sum by (cluster, namespace) (rate(postrider_queue_dequeued_total[30m]))
         for: 30m
         labels:
           severity: warning
@@ -164,7 +244,7 @@ groups:
           runbook_url: docs/runbooks.md#the-queue-grows
       - alert: PostriderDeferralSpike
         expr: >-
-          sum by (namespace, provider) (rate(postrider_deliveries_total{result="deferred"}[10m])) / sum by (namespace, provider) (rate(postrider_deliveries_total[10m])) > 0.3 and on (namespace, provider) sum by (namespace, provider) (rate(postrider_deliveries_total[10m])) > 100 / 60
+          sum by (cluster, namespace, provider) (rate(postrider_deliveries_total{result="deferred"}[10m])) / sum by (cluster, namespace, provider) (rate(postrider_deliveries_total[10m])) > 0.3 and on (cluster, namespace, provider) sum by (cluster, namespace, provider) (rate(postrider_deliveries_total[10m])) > 100 / 60
         for: 10m
         labels:
           severity: warning
@@ -174,7 +254,7 @@ groups:
           runbook_url: docs/runbooks.md#a-destination-is-slow-or-refuses
       - alert: PostriderBounceSpike
         expr: >-
-          sum by (namespace) (rate(postrider_deliveries_total{result="bounced"}[10m])) / sum by (namespace) (rate(postrider_deliveries_total[10m])) > 0.05 and on (namespace) sum by (namespace) (rate(postrider_deliveries_total[10m])) > 100 / 60
+          sum by (cluster, namespace) (rate(postrider_deliveries_total{result="bounced"}[10m])) / sum by (cluster, namespace) (rate(postrider_deliveries_total[10m])) > 0.05 and on (cluster, namespace) sum by (cluster, namespace) (rate(postrider_deliveries_total[10m])) > 100 / 60
         for: 10m
         labels:
           severity: warning
@@ -184,7 +264,7 @@ groups:
           runbook_url: docs/runbooks.md#many-bounces
       - alert: PostriderBlocked
         expr: >-
-          sum by (namespace, provider) (rate(postrider_delivery_responses_total{code=~"[45]\\.7"}[10m])) / sum by (namespace, provider) (rate(postrider_delivery_responses_total[10m])) > 0.05 and on (namespace, provider) sum by (namespace, provider) (rate(postrider_delivery_responses_total[10m])) > 100 / 60
+          sum by (cluster, namespace, provider) (rate(postrider_delivery_responses_total{code=~"[45]\\.7"}[10m])) / sum by (cluster, namespace, provider) (rate(postrider_delivery_responses_total[10m])) > 0.05 and on (cluster, namespace, provider) sum by (cluster, namespace, provider) (rate(postrider_delivery_responses_total[10m])) > 100 / 60
         for: 10m
         labels:
           severity: warning
@@ -194,7 +274,7 @@ groups:
           runbook_url: docs/runbooks.md#blocked-by-policy
       - alert: PostriderIngressBackpressure
         expr: >-
-          max by (namespace, reason) (postrider_ingress_backpressure) == 1
+          max by (cluster, namespace, reason) (postrider_ingress_backpressure) == 1
         for: 1m
         labels:
           severity: critical
@@ -202,9 +282,10 @@ groups:
           summary: "The ingress refuses new mail for now: {{ $labels.reason }}"
           description: "Clients get a 4xx reply and try again later."
           runbook_url: docs/runbooks.md#intake-is-held-back
+      # The range still has the samples of a pod that was deleted.
       - alert: PostriderDiskFull
         expr: >-
-          predict_linear(postrider_storage_bytes{kind="free"}[1h], 4 * 3600) < 0
+          predict_linear(postrider_storage_bytes{kind="free"}[1h], 4 * 3600) < 0 and postrider_storage_bytes{kind="free"}
         for: 15m
         labels:
           severity: critical
@@ -224,7 +305,7 @@ groups:
           runbook_url: docs/runbooks.md#storing-mail-is-slow
       - alert: PostriderCertificateExpiry
         expr: >-
-          min by (namespace, name) (postrider_tls_certificate_not_after_timestamp_seconds > 0) - time() < 14 * 86400
+          min by (cluster, namespace, name) (postrider_tls_certificate_not_after_timestamp_seconds > 0) - time() < 14 * 86400
         for: 1h
         labels:
           severity: warning
@@ -244,7 +325,7 @@ groups:
           runbook_url: docs/runbooks.md#a-configuration-was-refused
       - alert: PostriderBusRefused
         expr: >-
-          sum by (namespace, reason) (rate(postrider_bus_refused_total[5m])) > 0
+          sum by (cluster, namespace, reason) (rate(postrider_bus_refused_total[5m])) > 0
         for: 10m
         labels:
           severity: warning
@@ -254,7 +335,7 @@ groups:
           runbook_url: docs/runbooks.md#the-bus-refuses
       - alert: PostriderSourceDown
         expr: >-
-          max by (namespace, source) (postrider_source_up) == 0
+          max by (cluster, namespace, source) (postrider_source_up) == 0
         for: 5m
         labels:
           severity: warning
@@ -264,7 +345,7 @@ groups:
           runbook_url: docs/runbooks.md#a-source-has-no-deliverer
       - alert: PostriderSourceBlocked
         expr: >-
-          sum by (namespace) (postrider_silences{about=~"source|domain"}) > 0
+          sum by (cluster, namespace) (postrider_silences{about=~"source|domain"}) > 0
         for: 15m
         labels:
           severity: warning
@@ -274,7 +355,7 @@ groups:
           runbook_url: docs/runbooks.md#a-source-ip-is-blocked
       - alert: PostriderMailRefused
         expr: >-
-          sum by (namespace) (postrider_problems{kind="mail_refused"}) > 0
+          sum by (cluster, namespace) (postrider_problems{kind="mail_refused"}) > 0
         for: 5m
         labels:
           severity: warning
@@ -284,7 +365,7 @@ groups:
           runbook_url: docs/runbooks.md#a-destination-refuses-all-mail
       - alert: PostriderProviderDeferring
         expr: >-
-          sum by (namespace) (postrider_problems{kind="provider_deferring"}) > 0
+          sum by (cluster, namespace) (postrider_problems{kind="provider_deferring"}) > 0
         for: 5m
         labels:
           severity: warning
@@ -294,7 +375,7 @@ groups:
           runbook_url: docs/runbooks.md#a-provider-defers-far-more-than-usual
       - alert: PostriderComplaintRate
         expr: >-
-          sum by (namespace) (postrider_problems{kind="complaint_rate"}) > 0
+          sum by (cluster, namespace) (postrider_problems{kind="complaint_rate"}) > 0
         for: 5m
         labels:
           severity: warning
@@ -304,7 +385,7 @@ groups:
           runbook_url: docs/runbooks.md#the-complaint-rate-is-high
       - alert: PostriderComplaintRateCritical
         expr: >-
-          max by (namespace, provider, tenant) (postrider_provider_complaint_ratio or postrider_tenant_complaint_ratio) >= 0.0025
+          max by (cluster, namespace, provider, tenant) (postrider_provider_complaint_ratio or postrider_tenant_complaint_ratio) >= 0.0025
         for: 5m
         labels:
           severity: critical
@@ -314,7 +395,7 @@ groups:
           runbook_url: docs/runbooks.md#the-complaint-rate-is-high
       - alert: PostriderGuardActed
         expr: >-
-          max by (namespace, action) (postrider_guard_suspensions) > 0
+          max by (cluster, namespace, action) (postrider_guard_suspensions) > 0
         for: 5m
         labels:
           severity: warning
@@ -324,7 +405,7 @@ groups:
           runbook_url: docs/runbooks.md#the-reputation-guard-has-acted
       - alert: PostriderGuardFailing
         expr: >-
-          sum by (namespace) (postrider_problems{kind="guard_failing"}) > 0
+          sum by (cluster, namespace) (postrider_problems{kind="guard_failing"}) > 0
         for: 5m
         labels:
           severity: warning
@@ -334,7 +415,7 @@ groups:
           runbook_url: docs/runbooks.md#the-reputation-guard-cannot-act
       - alert: PostriderReplyAlert
         expr: >-
-          sum by (namespace) (postrider_silences{about="alert"}) > 0
+          sum by (cluster, namespace) (postrider_silences{about="alert"}) > 0
         for: 1m
         labels:
           severity: warning
@@ -345,8 +426,8 @@ groups:
       # Versions may compute the hash differently.
       - alert: PostriderConfigSkew
         expr: >-
-          count by (namespace) (count by (namespace, hash) (postrider_config_info)) > 1
-          unless on (namespace) count by (namespace) (count by (namespace, version) (postrider_build_info)) > 1
+          count by (cluster, namespace) (count by (cluster, namespace, hash) (postrider_config_info)) > 1
+          unless on (cluster, namespace) count by (cluster, namespace) (count by (cluster, namespace, version) (postrider_build_info)) > 1
         for: 10m
         labels:
           severity: warning
@@ -366,7 +447,7 @@ groups:
           runbook_url: docs/runbooks.md#the-database-cannot-write
       - alert: PostriderMilterFails
         expr: >-
-          sum by (namespace, milter) (rate(postrider_milter_verdicts_total{verdict="failed"}[5m])) > 0
+          sum by (cluster, namespace, milter) (rate(postrider_milter_verdicts_total{verdict="failed"}[5m])) > 0
         for: 10m
         labels:
           severity: warning
@@ -376,7 +457,7 @@ groups:
           runbook_url: docs/runbooks.md#a-mail-filter-does-not-answer
       - alert: PostriderQuarantine
         expr: >-
-          sum by (namespace) (postrider_queue_quarantined_messages) > 0 or sum by (namespace) (increase(postrider_queue_commands_set_aside_total[1h])) > 0
+          sum by (cluster, namespace) (postrider_queue_quarantined_messages) > 0 or sum by (cluster, namespace) (increase(postrider_queue_commands_set_aside_total[1h])) > 0
         for: 0s
         labels:
           severity: warning
@@ -386,7 +467,7 @@ groups:
           runbook_url: docs/runbooks.md#mail-is-in-quarantine
       - alert: PostriderConsumerBehind
         expr: >-
-          max by (namespace, consumer) (postrider_consumer_lag_seconds) > 900
+          max by (cluster, namespace, consumer) (postrider_consumer_lag_seconds) > 900
         for: 5m
         labels:
           severity: warning
@@ -396,7 +477,7 @@ groups:
           runbook_url: docs/runbooks.md#a-consumer-of-events-is-behind
       - alert: PostriderConsumerMissedEvents
         expr: >-
-          sum by (namespace, consumer) (increase(postrider_consumer_missed_events_total[1h])) > 0
+          sum by (cluster, namespace, consumer) (increase(postrider_consumer_missed_events_total[1h])) > 0
         for: 0s
         labels:
           severity: critical
@@ -406,7 +487,7 @@ groups:
           runbook_url: docs/runbooks.md#a-consumer-of-events-is-behind
       - alert: PostriderWebhookDroppedEvents
         expr: >-
-          sum by (namespace) (increase(postrider_webhook_dropped_events_total[1h])) > 0
+          sum by (cluster, namespace) (increase(postrider_webhook_dropped_events_total[1h])) > 0
         for: 0s
         labels:
           severity: warning
@@ -416,7 +497,7 @@ groups:
           runbook_url: docs/runbooks.md#webhooks-lose-events
       - alert: PostriderWebhookMissedEvents
         expr: >-
-          sum by (namespace) (increase(postrider_webhook_missed_events_total[1h])) > 0
+          sum by (cluster, namespace) (increase(postrider_webhook_missed_events_total[1h])) > 0
         for: 0s
         labels:
           severity: critical
@@ -424,10 +505,11 @@ groups:
           summary: "Tenants' webhooks have missed events"
           description: "The log reached events.size and dropped them before the scheduler had read them for the webhooks."
           runbook_url: docs/runbooks.md#webhooks-lose-events
+      # Mail behind a rate limit looks stuck for a moment while the only deliverer restarts.
       - alert: PostriderMailStuck
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind="mail_stuck"}) > 0
-        for: 0s
+          sum by (cluster, namespace, instance) (postrider_problems{kind="mail_stuck"}) > 0
+        for: 1m
         labels:
           severity: critical
         annotations:
@@ -436,7 +518,7 @@ groups:
           runbook_url: docs/runbooks.md#mail-is-stuck
       - alert: PostriderDataDamaged
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind=~"replica_damaged|message_damaged"}) > 0
+          sum by (cluster, namespace, instance) (postrider_problems{kind=~"replica_damaged|message_damaged"}) > 0
         for: 0s
         labels:
           severity: critical
@@ -446,7 +528,7 @@ groups:
           runbook_url: docs/runbooks.md#stored-mail-is-damaged
       - alert: PostriderDelivererFailing
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind="deliverer_failing"}) > 0
+          sum by (cluster, namespace, instance) (postrider_problems{kind="deliverer_failing"}) > 0
         for: 1m
         labels:
           severity: warning
@@ -456,7 +538,7 @@ groups:
           runbook_url: docs/runbooks.md#a-deliverer-fails-where-others-succeed
       - alert: PostriderSchedulerSlow
         expr: >-
-          sum by (namespace) (postrider_problems{kind="scheduler_slow"}) > 0
+          sum by (cluster, namespace) (postrider_problems{kind="scheduler_slow"}) > 0
         for: 1m
         labels:
           severity: warning
@@ -466,7 +548,7 @@ groups:
           runbook_url: docs/runbooks.md#a-scheduler-is-slow
       - alert: PostriderDelivererSlow
         expr: >-
-          sum by (namespace) (postrider_problems{kind="deliverer_slow"}) > 0
+          sum by (cluster, namespace) (postrider_problems{kind="deliverer_slow"}) > 0
         for: 1m
         labels:
           severity: warning
@@ -476,7 +558,7 @@ groups:
           runbook_url: docs/runbooks.md#a-deliverer-is-slow
       - alert: PostriderLinkDown
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind="link_down"}) > 0
+          sum by (cluster, namespace, instance) (postrider_problems{kind="link_down"}) > 0
         for: 2m
         labels:
           severity: warning
@@ -486,7 +568,7 @@ groups:
           runbook_url: docs/runbooks.md#a-link-between-two-nodes-is-down
       - alert: PostriderClockWrong
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind="clock_wrong"}) > 0
+          sum by (cluster, namespace, instance) (postrider_problems{kind="clock_wrong"}) > 0
         for: 1m
         labels:
           severity: warning
@@ -496,7 +578,7 @@ groups:
           runbook_url: docs/runbooks.md#the-clock-was-wrong
       - alert: PostriderSuppressionOutdated
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind="suppression_outdated"}) > 0
+          sum by (cluster, namespace, instance) (postrider_problems{kind="suppression_outdated"}) > 0
         for: 2m
         labels:
           severity: warning
@@ -506,7 +588,7 @@ groups:
           runbook_url: docs/runbooks.md#the-suppression-list-is-out-of-date
       - alert: PostriderStatisticsBehind
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind="statistics_behind"}) > 0
+          sum by (cluster, namespace, instance) (postrider_problems{kind="statistics_behind"}) > 0
         for: 5m
         labels:
           severity: warning
@@ -516,7 +598,7 @@ groups:
           runbook_url: docs/runbooks.md#statistics-are-behind
       - alert: PostriderEventsDropped
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind="events_dropped"}) > 0
+          sum by (cluster, namespace, instance) (postrider_problems{kind="events_dropped"}) > 0
         for: 1m
         labels:
           severity: warning
@@ -526,7 +608,7 @@ groups:
           runbook_url: docs/runbooks.md#events-are-dropped-early
       - alert: PostriderNameServerDown
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind="name_server_down"}) > 0
+          sum by (cluster, namespace, instance) (postrider_problems{kind="name_server_down"}) > 0
         for: 5m
         labels:
           severity: warning
@@ -536,7 +618,7 @@ groups:
           runbook_url: docs/runbooks.md#a-name-server-is-down
       - alert: PostriderDomainsStalled
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind="domains_stalled"}) > 0
+          sum by (cluster, namespace, instance) (postrider_problems{kind="domains_stalled"}) > 0
         for: 5m
         labels:
           severity: warning
@@ -546,7 +628,7 @@ groups:
           runbook_url: docs/runbooks.md#sending-domains-are-not-verified
       - alert: PostriderMailWillExpire
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind="mail_will_expire"}) > 0
+          sum by (cluster, namespace, instance) (postrider_problems{kind="mail_will_expire"}) > 0
         for: 5m
         labels:
           severity: warning
@@ -556,7 +638,7 @@ groups:
           runbook_url: docs/runbooks.md#a-mailing-will-expire
       - alert: PostriderStillSuspended
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind="still_suspended"}) > 0
+          sum by (cluster, namespace, instance) (postrider_problems{kind="still_suspended"}) > 0
         for: 5m
         labels:
           severity: warning
@@ -566,7 +648,7 @@ groups:
           runbook_url: docs/runbooks.md#mail-is-still-suspended
       - alert: PostriderRenewalFailing
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind="renewal_failing"}) > 0
+          sum by (cluster, namespace, instance) (postrider_problems{kind="renewal_failing"}) > 0
         for: 5m
         labels:
           severity: warning
@@ -576,7 +658,7 @@ groups:
           runbook_url: docs/runbooks.md#a-token-cannot-be-renewed
       - alert: PostriderOptOutsBypassed
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind="opt_outs_bypassed"}) > 0
+          sum by (cluster, namespace, instance) (postrider_problems{kind="opt_outs_bypassed"}) > 0
         for: 5m
         labels:
           severity: warning
@@ -586,7 +668,7 @@ groups:
           runbook_url: docs/runbooks.md#mail-goes-to-people-who-have-opted-out
       - alert: PostriderPoolMissing
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind="pool_missing"}) > 0
+          sum by (cluster, namespace, instance) (postrider_problems{kind="pool_missing"}) > 0
         for: 5m
         labels:
           severity: warning
@@ -596,7 +678,7 @@ groups:
           runbook_url: docs/runbooks.md#a-pool-is-missing
       - alert: PostriderErasureOverdue
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind="erasure_overdue"}) > 0
+          sum by (cluster, namespace, instance) (postrider_problems{kind="erasure_overdue"}) > 0
         for: 5m
         labels:
           severity: warning
@@ -606,7 +688,7 @@ groups:
           runbook_url: docs/runbooks.md#an-erasure-is-overdue
       - alert: PostriderTenantOverShare
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind="tenant_over_share"}) > 0
+          sum by (cluster, namespace, instance) (postrider_problems{kind="tenant_over_share"}) > 0
         for: 5m
         labels:
           severity: warning
@@ -616,7 +698,7 @@ groups:
           runbook_url: docs/runbooks.md#a-tenant-exceeds-its-share
       - alert: PostriderIdentityConflict
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind="identity_conflict"}) > 0
+          sum by (cluster, namespace, instance) (postrider_problems{kind="identity_conflict"}) > 0
         for: 2m
         labels:
           severity: critical
@@ -626,7 +708,7 @@ groups:
           runbook_url: docs/runbooks.md#a-machine-was-cloned
       - alert: PostriderNodeFenced
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind="node_fenced"}) > 0
+          sum by (cluster, namespace, instance) (postrider_problems{kind="node_fenced"}) > 0
         for: 2m
         labels:
           severity: critical
@@ -636,7 +718,7 @@ groups:
           runbook_url: docs/runbooks.md#a-machine-was-reverted-to-a-snapshot
       - alert: PostriderZoneMissing
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind="zone_missing"}) > 0
+          sum by (cluster, namespace, instance) (postrider_problems{kind="zone_missing"}) > 0
         for: 5m
         labels:
           severity: warning
@@ -647,8 +729,8 @@ groups:
       # Not if another scheduler hears all leaders: then this one is only cut off.
       - alert: PostriderShardDown
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind="shard_down"}) > 0
-          unless on (namespace, instance) (postrider_cluster_shards_leaderless > 0 and on (namespace) postrider_cluster_shards_leaderless == 0)
+          sum by (cluster, namespace, instance) (postrider_problems{kind="shard_down"}) > 0
+          unless on (cluster, namespace, instance) (postrider_cluster_shards_leaderless > 0 and on (cluster, namespace) postrider_cluster_shards_leaderless == 0)
         for: 2m
         labels:
           severity: critical
@@ -658,7 +740,7 @@ groups:
           runbook_url: docs/runbooks.md#a-shard-has-lost-its-majority
       - alert: PostriderBackupFailing
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind="backup_failing"}) > 0
+          sum by (cluster, namespace, instance) (postrider_problems{kind="backup_failing"}) > 0
         for: 5m
         labels:
           severity: warning
@@ -668,7 +750,7 @@ groups:
           runbook_url: docs/runbooks.md#backups-fail
       - alert: PostriderJournalBehind
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind="journal_behind"}) > 0
+          sum by (cluster, namespace, instance) (postrider_problems{kind="journal_behind"}) > 0
         for: 5m
         labels:
           severity: warning
@@ -678,7 +760,7 @@ groups:
           runbook_url: docs/runbooks.md#the-backup-journal-is-behind
       - alert: PostriderSettingUnusable
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind=~"load_failed|listen_failed|server_failing|start_failed"}) > 0
+          sum by (cluster, namespace, instance) (postrider_problems{kind=~"load_failed|listen_failed|server_failing|start_failed"}) > 0
         for: 5m
         labels:
           severity: warning
@@ -688,7 +770,7 @@ groups:
           runbook_url: docs/runbooks.md#a-file-port-or-server-cannot-be-used
       - alert: PostriderMasterKeyUnsaved
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind="master_key_unsaved"}) > 0
+          sum by (cluster, namespace, instance) (postrider_problems{kind="master_key_unsaved"}) > 0
         for: 5m
         labels:
           severity: warning
@@ -698,7 +780,7 @@ groups:
           runbook_url: docs/runbooks.md#the-master-key-has-no-backup
       - alert: PostriderMasterKeyMissing
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind="master_key_missing"}) > 0
+          sum by (cluster, namespace, instance) (postrider_problems{kind="master_key_missing"}) > 0
         for: 2m
         labels:
           severity: critical
@@ -708,7 +790,7 @@ groups:
           runbook_url: docs/runbooks.md#a-master-key-is-missing
       - alert: PostriderShortOfResources
         expr: >-
-          sum by (namespace, instance) (postrider_problems{kind=~"memory_low|files_low"}) > 0
+          sum by (cluster, namespace, instance) (postrider_problems{kind=~"memory_low|files_low"}) > 0
         for: 1m
         labels:
           severity: warning
@@ -716,3 +798,47 @@ groups:
           summary: "{{ $labels.instance }} is short of memory or files"
           description: "It takes less work until it has room again."
           runbook_url: docs/runbooks.md#a-process-is-short-of-memory-or-files
+      # A customer's revoked credential leaves health good.
+      - alert: PostriderApplicationRefused
+        expr: >-
+          sum by (cluster, namespace) (postrider_problems{kind="application_refused"}) > 0
+          and on (cluster, namespace) postrider_healthy == 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Most requests of an application are refused"
+          description: "Its mail is not accepted. `postrider status` names the application and the reason."
+          runbook_url: docs/runbooks.md#an-application-is-refused
+      - alert: PostriderDnsRecordWrong
+        expr: >-
+          sum by (cluster, namespace) (postrider_problems{kind="dns_record_wrong"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "One of our DNS records is missing or wrong"
+          description: "Receivers may refuse the mail, or file it as spam. `postrider status` names the record."
+          runbook_url: docs/runbooks.md#one-of-our-dns-records-is-wrong
+      - alert: PostriderUnsubscribeLinkBroken
+        expr: >-
+          sum by (cluster, namespace) (postrider_problems{kind="unsubscribe_link_broken"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Unsubscribe links do not work"
+          description: "Recipients who cannot unsubscribe complain instead. `postrider status` gives the reason."
+          runbook_url: docs/runbooks.md#unsubscribe-links-do-not-work
+      # For the problems that have no alert of their own.
+      - alert: PostriderDegraded
+        expr: >-
+          min by (cluster, namespace) (postrider_healthy) == 0
+          unless on (cluster, namespace) ALERTS{alertname=~"Postrider.+",alertname!="PostriderDegraded"}
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Health is degraded"
+          description: "`postrider status` names the problem and its runbook."
+          runbook_url: docs/runbooks.md#health-is-degraded

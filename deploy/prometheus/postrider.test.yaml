@@ -1,6 +1,7 @@
 # promtool test rules deploy/prometheus/postrider.test.yaml: what fires for which figures, and what must not.
 rule_files: [postrider.rules.yaml]
 evaluation_interval: 1m
+group_eval_order: [postrider-objective, postrider]
 tests:
   - name: PostriderNoLeader
     interval: 1m
@@ -22,15 +23,15 @@ tests:
   - name: PostriderLeaderFlapping
     interval: 1m
     input_series:
-      - series: 'postrider_raft_leader_changes_total{namespace="mail",shard="1",pod="a"}'
-        values: 0+1x20
-      - series: 'postrider_raft_leader_changes_total{namespace="mail",shard="2",pod="a"}'
-        values: 1x20
+      - series: 'postrider_problems{namespace="mail",kind="leader_flapping"}'
+        values: 1x10
+      - series: 'postrider_problems{namespace="well",kind="leader_flapping"}'
+        values: 0x10
     promql_expr_test:
       - expr: ALERTS{alertname="PostriderLeaderFlapping", alertstate="firing"}
-        eval_time: 15m
+        eval_time: 8m
         exp_samples:
-          - labels: 'ALERTS{namespace="mail", shard="1", severity="warning", alertname="PostriderLeaderFlapping", alertstate="firing"}'
+          - labels: 'ALERTS{namespace="mail", severity="warning", alertname="PostriderLeaderFlapping", alertstate="firing"}'
             value: 1
   - name: PostriderTargetDown
     interval: 1m
@@ -146,6 +147,20 @@ tests:
         values: 0+100x30
       - series: 'postrider_scheduler_lateness_seconds_bucket{namespace="mail",le="+Inf"}'
         values: 0+100x30
+      - series: 'postrider_scheduler_wanted_connections{namespace="mail",source_pool="default"}'
+        values: 500x30
+      - series: 'postrider_delivery_connections_capacity{namespace="mail",source_pool="default"}'
+        values: 500x30
+      - series: 'postrider_scheduler_lateness_seconds_bucket{namespace="paced",le="30"}'
+        values: 0+50x30
+      - series: 'postrider_scheduler_lateness_seconds_bucket{namespace="paced",le="60"}'
+        values: 0+100x30
+      - series: 'postrider_scheduler_lateness_seconds_bucket{namespace="paced",le="+Inf"}'
+        values: 0+100x30
+      - series: 'postrider_scheduler_wanted_connections{namespace="paced",source_pool="default"}'
+        values: 4x30
+      - series: 'postrider_delivery_connections_capacity{namespace="paced",source_pool="default"}'
+        values: 500x30
     promql_expr_test:
       - expr: ALERTS{alertname="PostriderDispatchLate", alertstate="firing"}
         eval_time: 20m
@@ -155,16 +170,12 @@ tests:
   - name: PostriderReadyOldest
     interval: 1m
     input_series:
-      - series: 'postrider_queue_oldest_message_age_seconds{namespace="paced",state="ready"}'
+      - series: 'postrider_queue_oldest_message_age_seconds{namespace="mail",state="unthrottled"}'
         values: 0+60x15
-      - series: 'postrider_scheduler_throttled{namespace="paced",limit="rate"}'
-        values: 1x15
-      - series: 'postrider_queue_oldest_message_age_seconds{namespace="mail",state="ready",pod="a"}'
-        values: 0+60x15
-      - series: 'postrider_queue_oldest_message_age_seconds{namespace="well",state="ready",pod="a"}'
+      - series: 'postrider_queue_oldest_message_age_seconds{namespace="well",state="unthrottled"}'
         values: 200x15
-      - series: 'postrider_queue_oldest_message_age_seconds{namespace="well",state="any",pod="a"}'
-        values: 90000x15
+      - series: 'postrider_queue_oldest_message_age_seconds{namespace="well",state="ready"}'
+        values: 0+60x15
     promql_expr_test:
       - expr: ALERTS{alertname="PostriderReadyOldest", alertstate="firing"}
         eval_time: 5m
@@ -306,6 +317,8 @@ tests:
         values: 200000000-1000000x100
       - series: 'postrider_storage_bytes{namespace="mail",instance="b",kind="free"}'
         values: 200000000x100
+      - series: 'postrider_storage_bytes{namespace="mail",instance="deleted",kind="free"}'
+        values: 200000000-1000000x60 stale
     promql_expr_test:
       - expr: ALERTS{alertname="PostriderDiskFull", alertstate="firing"}
         eval_time: 90m
@@ -973,4 +986,176 @@ tests:
         eval_time: 8m
         exp_samples:
           - labels: 'ALERTS{namespace="mail", severity="warning", alertname="PostriderGuardFailing", alertstate="firing"}'
+            value: 1
+  - name: PostriderNoIngress
+    interval: 1m
+    input_series:
+      - series: 'postrider_bus_peers{namespace="mail",role="ingress"}'
+        values: 0x10
+      - series: 'postrider_bus_peers{namespace="well",role="ingress",pod="a"}'
+        values: 0x10
+      - series: 'postrider_bus_peers{namespace="well",role="ingress",pod="b"}'
+        values: 2x10
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderNoIngress", alertstate="firing"}
+        eval_time: 5m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", severity="critical", alertname="PostriderNoIngress", alertstate="firing"}'
+            value: 1
+  - name: PostriderNoScheduler
+    interval: 1m
+    input_series:
+      - series: 'postrider_build_info{namespace="mail",role="ingress"}'
+        values: 1x10
+      - series: 'postrider_build_info{namespace="well",role="ingress"}'
+        values: 1x10
+      - series: 'postrider_build_info{namespace="well",role="scheduler"}'
+        values: 1x10
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderNoScheduler", alertstate="firing"}
+        eval_time: 5m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", severity="critical", alertname="PostriderNoScheduler", alertstate="firing"}'
+            value: 1
+  - name: PostriderTransactionalMailLate
+    interval: 1m
+    input_series:
+      - series: 'postrider_objective_messages_total{namespace="fast",class="transactional",result="on_time"}'
+        values: 0+100x60 6000+0x19 6100+100x40
+      - series: 'postrider_objective_messages_total{namespace="fast",class="transactional",result="late"}'
+        values: 0x60 0+100x19 1900x40
+      - series: 'postrider_objective_ratio{namespace="fast"}'
+        values: 0.99x120
+      - series: 'postrider_objective_messages_total{namespace="slow",class="transactional",result="on_time"}'
+        values: 0+92x120
+      - series: 'postrider_objective_messages_total{namespace="slow",class="transactional",result="late"}'
+        values: 0+8x120
+      - series: 'postrider_objective_ratio{namespace="slow"}'
+        values: 0.99x120
+      - series: 'postrider_objective_messages_total{namespace="lenient",class="transactional",result="on_time"}'
+        values: 0+92x120
+      - series: 'postrider_objective_messages_total{namespace="lenient",class="transactional",result="late"}'
+        values: 0+8x120
+      - series: 'postrider_objective_ratio{namespace="lenient"}'
+        values: 0.9x120
+      - series: 'postrider_objective_messages_total{namespace="bulk",class="bulk",result="on_time"}'
+        values: 0x120
+      - series: 'postrider_objective_messages_total{namespace="bulk",class="bulk",result="late"}'
+        values: 0+100x120
+      - series: 'postrider_objective_ratio{namespace="bulk"}'
+        values: 0.99x120
+      - series: 'postrider_objective_messages_total{namespace="few",class="transactional",result="on_time"}'
+        values: 0x120
+      - series: 'postrider_objective_messages_total{namespace="few",class="transactional",result="late"}'
+        values: 0x60 2x60
+      - series: 'postrider_objective_ratio{namespace="few"}'
+        values: 0.99x120
+      - series: 'postrider_problems{namespace="waiting",kind="mail_late"}'
+        values: 0x100 1x20
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderTransactionalMailLate", alertstate="firing"}
+        eval_time: 60m
+        exp_samples:
+          - labels: 'ALERTS{namespace="slow", severity="critical", alertname="PostriderTransactionalMailLate", alertstate="firing"}'
+            value: 1
+      - expr: ALERTS{alertname="PostriderTransactionalMailLate", alertstate="firing"}
+        eval_time: 75m
+        exp_samples:
+          - labels: 'ALERTS{namespace="fast", severity="critical", alertname="PostriderTransactionalMailLate", alertstate="firing"}'
+            value: 1
+          - labels: 'ALERTS{namespace="slow", severity="critical", alertname="PostriderTransactionalMailLate", alertstate="firing"}'
+            value: 1
+      - expr: ALERTS{alertname="PostriderTransactionalMailLate", alertstate="firing"}
+        eval_time: 120m
+        exp_samples:
+          - labels: 'ALERTS{namespace="slow", severity="critical", alertname="PostriderTransactionalMailLate", alertstate="firing"}'
+            value: 1
+          - labels: 'ALERTS{namespace="waiting", severity="critical", alertname="PostriderTransactionalMailLate", alertstate="firing"}'
+            value: 1
+  - name: PostriderErrorBudgetBurn
+    interval: 1m
+    input_series:
+      - series: 'postrider_objective_messages_total{namespace="mail",class="transactional",result="on_time"}'
+        values: 0+97x90
+      - series: 'postrider_objective_messages_total{namespace="mail",class="transactional",result="late"}'
+        values: 0+3x90
+      - series: 'postrider_objective_ratio{namespace="mail"}'
+        values: 0.99x90
+      - series: 'postrider_objective_messages_total{namespace="well",class="transactional",result="on_time"}'
+        values: 0+99x90
+      - series: 'postrider_objective_messages_total{namespace="well",class="transactional",result="late"}'
+        values: 0+1x90
+      - series: 'postrider_objective_ratio{namespace="well"}'
+        values: 0.99x90
+      - series: 'postrider_objective_messages_total{namespace="paged",class="transactional",result="on_time"}'
+        values: 0+50x90
+      - series: 'postrider_objective_messages_total{namespace="paged",class="transactional",result="late"}'
+        values: 0+50x90
+      - series: 'postrider_objective_ratio{namespace="paged"}'
+        values: 0.99x90
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderErrorBudgetBurn", alertstate="firing"}
+        eval_time: 90m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", severity="warning", alertname="PostriderErrorBudgetBurn", alertstate="firing"}'
+            value: 1
+  - name: PostriderApplicationRefused
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",kind="application_refused"}'
+        values: 1x10
+      - series: 'postrider_healthy{namespace="mail"}'
+        values: 0x10
+      - series: 'postrider_problems{namespace="well",kind="application_refused"}'
+        values: 1x10
+      - series: 'postrider_healthy{namespace="well"}'
+        values: 1x10
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderApplicationRefused", alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", severity="critical", alertname="PostriderApplicationRefused", alertstate="firing"}'
+            value: 1
+  - name: PostriderDnsRecordWrong
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",kind="dns_record_wrong"}'
+        values: 1x10
+      - series: 'postrider_problems{namespace="well",kind="dns_record_wrong"}'
+        values: 0x10
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderDnsRecordWrong", alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", severity="warning", alertname="PostriderDnsRecordWrong", alertstate="firing"}'
+            value: 1
+  - name: PostriderUnsubscribeLinkBroken
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",kind="unsubscribe_link_broken"}'
+        values: 1x10
+      - series: 'postrider_problems{namespace="well",kind="unsubscribe_link_broken"}'
+        values: 0x10
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderUnsubscribeLinkBroken", alertstate="firing"}
+        eval_time: 8m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", severity="warning", alertname="PostriderUnsubscribeLinkBroken", alertstate="firing"}'
+            value: 1
+  - name: PostriderDegraded
+    interval: 1m
+    input_series:
+      - series: 'postrider_healthy{namespace="mail",pod="a"}'
+        values: 0x20
+      - series: 'postrider_healthy{namespace="mail",pod="b"}'
+        values: 1x20
+      - series: 'postrider_healthy{namespace="told"}'
+        values: 0x20
+      - series: 'postrider_bus_peers{namespace="told",role="ingress"}'
+        values: 0x20
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderDegraded", alertstate="firing"}
+        eval_time: 20m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", severity="warning", alertname="PostriderDegraded", alertstate="firing"}'
             value: 1

@@ -9,27 +9,34 @@ from .box import ROOT
 from .wait import holds
 
 RULES = f"{ROOT}/deploy/prometheus/postrider.rules.yaml"
+METRICS = set(re.findall(r"\w+", pathlib.Path(RULES).read_text()))
 MINUTES = 40
+
+
+def ask(folder, series, expr, interval, evaluation_interval, minutes):
+    """What promtool prints about the result of expr after that time; nothing if the result is empty."""
+    question = {"expr": expr, "eval_time": f"{minutes}m", "exp_samples": []}
+    test = {"interval": interval, "input_series": series, "promql_expr_test": [question]}
+    path = pathlib.Path(folder, "alerts.json")
+    path.write_text(json.dumps({"rule_files": [RULES], "evaluation_interval": evaluation_interval, "tests": [test]}))
+    r = subprocess.run(["promtool", "test", "rules", path], capture_output=True, text=True, timeout=400, check=False)
+    return "" if r.returncode == 0 else (r.stdout + r.stderr).replace("\\", "")
 
 
 def alerts(folder, daemons):
     """Those that fire if nothing changes, and waiting mail grows older."""
-    used, series = set(re.findall(r"\w+", pathlib.Path(RULES).read_text())), []
+    series = []
     for instance, admin in enumerate(daemons):
         for name, labels, value in admin.metrics().samples:
             written = "".join(f',{k}="{v}"' for k, v in labels.items())
             step = 60 if name.endswith("_age_seconds") and value > 0 else 0
-            if name in used:
+            if name in METRICS:
                 series.append(
                     {"series": f'{name}{{instance="{instance}"{written}}}', "values": f"{value:f}+{step}x{MINUTES}"}
                 )
-    question = {"expr": 'ALERTS{alertstate="firing"}', "eval_time": f"{MINUTES}m", "exp_samples": []}
-    test = {"interval": "1m", "input_series": series, "promql_expr_test": [question]}
-    path = pathlib.Path(folder, "alerts.json")
-    path.write_text(json.dumps({"rule_files": [RULES], "evaluation_interval": "5m", "tests": [test]}))
-    r = subprocess.run(["promtool", "test", "rules", path], capture_output=True, text=True, timeout=100, check=False)
-    firing = set(re.findall(r"alertname=\W+Postrider(\w+)", r.stdout + r.stderr))
-    assert firing or r.returncode == 0, r.stdout + r.stderr
+    said = ask(folder, series, 'ALERTS{alertstate="firing"}', "1m", "5m", MINUTES)
+    firing = set(re.findall(r'alertname="Postrider(\w+)', said))
+    assert firing or not said, said
     return firing
 
 
