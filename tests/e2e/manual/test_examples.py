@@ -11,6 +11,7 @@ from harness import netns
 from harness.admin import Admin
 from harness.box import ROOT
 from harness.examples import Server
+from harness.grafana import Grafana
 from harness.manual import blocks_of, shows
 from harness.scenes import ALONE, ANN, FOLLOWED, SHARED, SHOP
 from harness.smtp import mail
@@ -56,6 +57,16 @@ def test_each_page_begins_with_an_example():
 def test_on_a_new_server(page):
     with new_server() as s:
         s.follow(page, ALONE[page])
+
+
+def test_no_panel_is_empty_after_first_metrics():
+    with new_server() as s:
+        grafana = Grafana(9090)
+        s.follow("first-metrics.md")
+        wait_until(lambda: not grafana.empty_panels(), 60, grafana.empty_panels, poll=2)
+        assert grafana.shown("Health") == ("good", "green")
+        assert grafana.shown("Backups") == ("no backup", "text")
+        assert sum(grafana.values("Largest tenants: delivered, 15 minutes").values()) == len(s.sink.all())
 
 
 def has_the_form_of(example, real):
