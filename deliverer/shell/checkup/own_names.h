@@ -35,7 +35,7 @@ struct own_checker {
     bool knows_com;
 };
 
-/* Appends to an array in the arena, and returns its length. A name that is not public is left out, unless
+/* Returns their number; the array is in the arena. A name that is not public is left out, unless
  * delivery.dns.servers are all on this machine. */
 size_t dlv_own_names(const struct pr_config *c, struct pr_arena *arena, struct own_name **ret);
 /* Call it before a series of checks. False: the name servers do not work, and nothing can be checked. */

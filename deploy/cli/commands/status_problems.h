@@ -1,4 +1,4 @@
-/* status_problems.h - the part of cmd_status.c that `wait ready` uses. */
+/* status_problems.h - the parts of cmd_status.c that `wait ready` and main.c use. */
 #ifndef PR_DEPLOY_CLI_COMMANDS_STATUS_PROBLEMS_H
 #define PR_DEPLOY_CLI_COMMANDS_STATUS_PROBLEMS_H
 

@@ -416,7 +416,7 @@ def test_jobs_find_a_node():
     possible."""
     where = {"nodeSelector": {"kubernetes.io/arch": "amd64"}, "tolerations": [{"key": "mail", "operator": "Exists"}]}
     once = {name: spec for name, _, spec, _ in pods(render({"scheduler": where, "backup": {"enabled": True}})) if spec.get("restartPolicy") == "Never"}
-    assert len(once) == 5 and all(where.items() <= spec.items() for spec in once.values())
+    assert len(once) == 6 and all(where.items() <= spec.items() for spec in once.values())
 
 
 @needs_helm
