@@ -6,7 +6,7 @@
 static int write_page(struct undo *u, const struct qread_row *rows, size_t n, uint64_t time_ms)
 {
     for (size_t i = 0; i < n; i++) {
-        struct cmd c = {CMD_READERS, .readers = {CMD_READERS_RESTORE, rows[i].key, time_ms}};
+        struct cmd c = {CMD_READERS, .readers = {CMD_READERS_RESTORE, rows[i].key, .time_ms = time_ms}};
         struct pr_slice value = rows[i].value;
         PR_TRY(pr_get_le64(&value, &c.readers.msg_id));
         PR_TRY(sched_undo_write(u, c));

@@ -10,7 +10,7 @@ enum { PAGE_ROWS = 1000, WRITE_MS = 10000 };
 /* A row of 0.6.0 begins with its time, and is empty if the reader was freed. */
 static int add_row(struct cmd_batch *batch, struct qread_row row)
 {
-    struct cmd c = {CMD_READERS, .readers = {CMD_READERS_RESTORE, row.key}};
+    struct cmd c = {CMD_READERS, .readers = {CMD_READERS_RESTORE, .key = row.key}};
     if (pr_slice_starts(row.key, pr_row_prefix(ROW_READER_KEY)) && pr_get_le64(&row.value, &c.readers.time_ms) != 0)
         return 0;
     PR_TRY(pr_get_le64(&row.value, &c.readers.msg_id));
@@ -27,7 +27,7 @@ static int fill_page(struct shard *s, struct reader_pages *p, struct cmd_batch *
     PR_TRY(pr_qread_rows(s->stage, pr_row_family(ROW_READER),
                          p->from.len > 0 ? pr_buf_slice(&p->from) : pr_row_prefix(ROW_READER),
                          pr_row_keys_end(ROW_READER_KEY, &p->next), PAGE_ROWS, &s->turn, rows, &n));
-    PR_TRY(pr_cmd_batch_add(batch, &(struct cmd){CMD_READERS, .readers = {CMD_READERS_BEGIN}}));
+    PR_TRY(pr_cmd_batch_add(batch, &(struct cmd){CMD_READERS, .readers.op = CMD_READERS_BEGIN}));
     for (size_t i = 0; i < n; i++)
         PR_TRY(add_row(batch, rows[i]));
     p->is_last = n < PAGE_ROWS;

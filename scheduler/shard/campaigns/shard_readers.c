@@ -29,7 +29,7 @@ struct shard_readers {
 
 static struct cmd command(enum cmd_readers_op op, const struct readers *r, uint64_t time_ms)
 {
-    return (struct cmd){CMD_READERS, .readers = {op, readers_id_slice(&r->id), time_ms}};
+    return (struct cmd){CMD_READERS, .readers = {op, readers_id_slice(&r->id), .time_ms = time_ms}};
 }
 
 static void propose(struct shard *s, enum cmd_readers_op op, const struct readers *r, uint64_t time_ms)
