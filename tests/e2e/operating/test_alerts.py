@@ -186,6 +186,26 @@ def test_no_deliverer(expect):
     expect(r, 2, NoDeliverer=3, MailStuck=3, ReadyOldest=10)
 
 
+def test_a_pool_has_no_deliverer(expect):
+    sources = [{"name": "far", "ipv4": "127.0.9.3", "deliverers": ["gone.example"]}]
+    pools = [{"name": "news", "sources": ["far"], "senders": ["news.example"]}]
+    box = Box("outage", QUIET)
+    with contextlib.closing(box):
+        r = Run(box.start(config={"sources": sources, "pools": pools}))
+        r.send(3, kind="bulk", sender="s@news.example")
+        r.run(2.5, r.codes)
+    expect(r, 0, NoDeliverer=3, MailStuck=3, SourceDown=6, SettingUnusable=6)
+
+
+def test_deliverers_have_too_few_connections(expect):
+    with one_machine(delivery={"connections": 2}) as r:
+        r.box.sink.rules["eod"] = Slow(5)
+        r.send(200, kind="normal")
+        r.run(3.5)
+        r.box.sink.down()
+    expect(r, 2, DispatchLate=13, ReadyOldest=10)
+
+
 def test_codes_wait_in_a_back_off(expect):
     with one_machine() as r:
         r.box.sink.rules["rcpt"] = lambda _, to: "421 4.3.2 Too busy" if to.endswith("@slow.example") else None
