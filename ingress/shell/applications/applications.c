@@ -36,7 +36,10 @@ struct application ing_application_of(const struct pr_config *c, const struct pr
                                         [PRINCIPAL_CREDENTIAL] = "credential"};
     const bool stored = p->source == PRINCIPAL_CREDENTIAL;
     const struct pr_slice tenant = stored ? p->marks.of[MAIL_MARK_TENANT] : PR_SLICE_LIT("");
-    struct application app = {.customer = stored && !pr_own_tenants_have(pr_conf_own_tenants(c), tenant)};
+    struct application app = {.owner = APPLICATION_OWN};
+    if (stored && !pr_own_tenants_have(pr_conf_own_tenants(c), tenant))
+        app.owner =
+            c->customers.self_service || c->customers.own_tenants.n > 0 ? APPLICATION_CUSTOMER : APPLICATION_TENANT;
     (void)snprintf(app.name, sizeof app.name, "%s %.*s%s%.*s", kinds[p->source], PR_SLICE_ARG(p->name),
                    stored ? " of the tenant " : "", PR_SLICE_ARG(tenant));
     return app;
@@ -92,18 +95,32 @@ struct application ing_applications_recall(struct applications *all, uint64_t se
     return app;
 }
 
-/* A customer's secret is revoked in order to be refused, and the operator can do nothing more about it. */
+/* The operator has set a tenant's limits and revoked its secrets, and cannot repair a customer's program. */
+static bool is_serious(const struct application *app, enum application_result refusal)
+{
+    if (app->owner == APPLICATION_OWN || refusal == APPLICATION_UNAVAILABLE)
+        return true;
+    return app->owner == APPLICATION_TENANT && refusal != APPLICATION_LIMIT && refusal != APPLICATION_CREDENTIAL;
+}
+
+/* The list of problems is short, and customers must not fill it. */
+static struct pr_cause cause_of(const struct application *app)
+{
+    const struct pr_slice name = pr_slice_str(app->name);
+    return (struct pr_cause){.kind = PR_PROBLEM_APPLICATION_REFUSED,
+                             .subject = app->owner == APPLICATION_OWN ? name : PR_SLICE_LIT("other tenants"),
+                             .id = pr_hash(name, 0),
+                             .for_ms = REQUESTS_FAILING_MS};
+}
+
 static void report(const struct applications *all, const struct application *app, const struct requests *r,
                    const struct application_request *last)
 {
-    const bool revoked = last->result == APPLICATION_CREDENTIAL && app->customer;
-    const struct pr_cause cause = {.kind = PR_PROBLEM_APPLICATION_REFUSED,
-                                   .subject = pr_slice_str(app->name),
-                                   .for_ms = REQUESTS_FAILING_MS,
-                                   .severity = revoked ? PR_WARNING : PR_SERIOUS};
-    pr_cause(all->log, cause, "%" PRIu64 " of %" PRIu64 " recent %s of the %s were refused, the last with %u: %.*s",
+    struct pr_cause cause = cause_of(app);
+    cause.severity = is_serious(app, last->result) ? PR_SERIOUS : PR_WARNING;
+    pr_cause(all->log, cause, "%" PRIu64 " of %" PRIu64 " recent %s of the %s were refused. The last reason: %.*s",
              r->refused, r->refused + r->accepted,
-             last->protocol == APPLICATION_HTTP ? "requests" : "SMTP transactions", app->name, last->code,
+             last->protocol == APPLICATION_HTTP ? "requests" : "SMTP transactions", app->name,
              PR_SLICE_ARG(pr_slice_head(last->text, TEXT_MAX)));
 }
 
@@ -117,9 +134,11 @@ void ing_applications_count(struct applications *all, const struct application *
     struct requests *r = entry_of(&all->requests, name, sizeof *r);
     bool failed = ing_requests_fail(r);
     ing_requests_count(r, request.result == APPLICATION_ACCEPTED, pr_clock_now().mono);
-    if (ing_requests_fail(r) && request.result != APPLICATION_ACCEPTED)
+    if (ing_requests_fail(r) && request.result != APPLICATION_ACCEPTED) {
         report(all, app, r, &request);
-    else if (failed && !ing_requests_fail(r))
-        pr_problem_end(all->log, PR_PROBLEM_APPLICATION_REFUSED, name);
+    } else if (failed && !ing_requests_fail(r)) {
+        const struct pr_cause cause = cause_of(app);
+        pr_cause_end(all->log, cause.kind, cause.subject, cause.id);
+    }
     pthread_mutex_unlock(&all->lock);
 }

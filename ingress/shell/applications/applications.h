@@ -25,7 +25,11 @@ enum application_result {
 
 struct application {
     char name[128]; /* such as "token shop"; empty: the client is not known */
-    bool customer;  /* of a tenant that is not the operator's own */
+    enum {
+        APPLICATION_OWN,
+        APPLICATION_TENANT, /* nothing in the configuration says whether stored tenants are customers */
+        APPLICATION_CUSTOMER,
+    } owner;
 };
 struct pr_config;
 /* A principal of the kind PRINCIPAL_LISTENER stands for a trusted client, whose address is its name. */
@@ -43,8 +47,7 @@ struct application ing_applications_recall(struct applications *all, uint64_t se
 struct application_request {
     enum application_protocol protocol;
     enum application_result result;
-    unsigned code; /* these two: of a refusal */
-    struct pr_slice text;
+    struct pr_slice text; /* of a refusal */
 };
 /* Does nothing for a client that is not known. */
 void ing_applications_count(struct applications *all, const struct application *app,

@@ -41,8 +41,7 @@ void ing_inject_count_answer(const struct inject *in, const struct application *
     const char *text = pr_tree_text(json_object_get(body, "error"), "message");
     if (!known && out->status == 401)
         pr_metric_inc(in->shared->metrics, IM_HTTP_UNAUTHORIZED);
-    ing_applications_count(
-        in->shared->applications, app,
-        (struct application_request){APPLICATION_HTTP, result_of(out->status), out->status, pr_slice_str(text)});
+    ing_applications_count(in->shared->applications, app,
+                           (struct application_request){APPLICATION_HTTP, result_of(out->status), pr_slice_str(text)});
     json_decref(body);
 }

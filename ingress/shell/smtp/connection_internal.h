@@ -10,8 +10,8 @@
 
 struct connection_requests {
     struct application login;
-    enum application_result result; /* these three: of the transaction so far */
-    unsigned code;                  /* 0: there is nothing to count */
+    bool uncounted; /* the present transaction has a result so far, which the next two describe */
+    enum application_result result;
     struct pr_buf text;
 };
 

@@ -10,6 +10,7 @@ static enum application_result result_of(const struct ing_note *n)
         [ING_WHY_RECIPIENTS] = APPLICATION_LIMIT, [ING_WHY_RELAY] = APPLICATION_FORBIDDEN,
         [ING_WHY_POLICY] = APPLICATION_FORBIDDEN, [ING_WHY_TLS] = APPLICATION_FORBIDDEN,
         [ING_WHY_CLIENT] = APPLICATION_FORBIDDEN, [ING_WHY_SUPPRESSED] = APPLICATION_FORBIDDEN,
+        [ING_WHY_TIMEOUT] = APPLICATION_INVALID,  [ING_WHY_ERRORS] = APPLICATION_INVALID,
     };
     if (results[n->reason] != APPLICATION_ACCEPTED)
         return results[n->reason];
@@ -25,20 +26,20 @@ static struct application application_of(const struct connection *c)
 }
 
 static void count(const struct connection *c, const struct application *app, enum application_result result,
-                  unsigned code, struct pr_slice text)
+                  struct pr_slice text)
 {
     ing_applications_count(c->worker->shared->applications, app,
-                           (struct application_request){APPLICATION_SMTP, result, code, text});
+                           (struct application_request){APPLICATION_SMTP, result, text});
 }
 
 void ing_connection_end_request(struct connection *c)
 {
     struct connection_requests *r = &c->requests;
-    if (r->code != 0) {
+    if (r->uncounted) {
         const struct application app = application_of(c);
-        count(c, &app, r->result, r->code, pr_buf_slice(&r->text));
+        count(c, &app, r->result, pr_buf_slice(&r->text));
     }
-    r->code = 0;
+    r->uncounted = false;
     pr_buf_fini(&r->text);
 }
 
@@ -53,7 +54,7 @@ static void note_refusal(struct connection *c, const struct ing_note *n)
     if (n->verb == MAIL_VERB_MAIL)
         ing_connection_end_request(c);
     r->result = result_of(n);
-    r->code = n->code;
+    r->uncounted = true;
     pr_buf_clear(&r->text);
     pr_buf_str(&r->text, n->text);
     if (!at_rcpt)
@@ -66,7 +67,7 @@ void ing_connection_note_request(struct connection *c, const struct ing_note *n)
         note_refusal(c, n);
     } else if (n->kind == ING_NOTE_ACCEPTED) {
         c->requests.result = APPLICATION_ACCEPTED;
-        c->requests.code = 250;
+        c->requests.uncounted = true;
         ing_connection_end_request(c);
     } else if (n->kind == ING_NOTE_COMMAND && n->code < 300 &&
                (n->verb == MAIL_VERB_MAIL || n->verb == MAIL_VERB_RSET)) {
@@ -86,8 +87,8 @@ void ing_connection_note_login(struct connection *c, const struct auth_answer *a
         const struct application known = ing_applications_recall(all, a->said), trusted = application_of(c);
         const struct application *app = known.name[0] != '\0' ? &known : &trusted;
         if (a->status == ING_AUTH_UNAVAILABLE)
-            count(c, app, APPLICATION_UNAVAILABLE, 454, PR_SLICE_LIT("logins cannot be checked now"));
+            count(c, app, APPLICATION_UNAVAILABLE, PR_SLICE_LIT("logins cannot be checked now"));
         else
-            count(c, app, APPLICATION_CREDENTIAL, 535, PR_SLICE_LIT("the login or password is not valid"));
+            count(c, app, APPLICATION_CREDENTIAL, PR_SLICE_LIT("the login or password is not valid"));
     }
 }

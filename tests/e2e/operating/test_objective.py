@@ -11,6 +11,7 @@ from harness.browser import Browser, chromium
 from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.ports import free_port
+from harness.receivers import Webhook
 from harness.smtp import mail
 from harness.wait import holds, stays, wait_until
 
@@ -25,6 +26,12 @@ BACK_OFF = {
     "for": "40s",
     "sample": "421 4.7.0 enough",
 }
+
+
+@pytest.fixture
+def chat():
+    with contextlib.closing(Webhook()) as hook:
+        yield hook
 
 
 def send(box, to, class_="transactional", params=""):
@@ -50,9 +57,10 @@ def late_problems(box):
 
 
 @pytest.mark.deadline(240)
-def test_the_share_in_a_back_off_is_that_of_the_receiver(box):
+def test_the_share_in_a_back_off_is_that_of_the_receiver(box, chat):
     web = f"127.0.0.1:{free_port()}"
-    box.start(config={"replies": [BACK_OFF], "admin": {"dashboard": web, "tokens": TOKENS}})
+    admin = {"dashboard": web, "tokens": TOKENS, "notify_url": chat.url, "notify_after": "1s"}
+    box.start(config={"replies": [BACK_OFF], "admin": admin})
     sent = {}
 
     def codes(n):
@@ -81,6 +89,7 @@ def test_the_share_in_a_back_off_is_that_of_the_receiver(box):
     assert status(box)["queue"]["due_ms"] >= WITHIN * 1000
     assert f"transactional: {on_time}% of 100 on time in the last hour, 42 late" in Cli(box).ok("status")
     assert Cli(box).run("status", "--check").returncode != 0
+    wait_until(lambda: [post for post in chat.posts if b"transactional messages were late" in post.body])
     if chromium() is not None:
         with contextlib.closing(Browser(TOKEN)) as page:
             page.go(f"http://{web}/#/")

@@ -4,6 +4,7 @@ import base64
 
 import pytest
 
+from harness.box import merge
 from harness.cli import Cli
 from harness.hosted import SENDER, Hosted
 from harness.inject import Api, simple
@@ -15,8 +16,10 @@ UNTRUSTED = "127.0.0.9"
 
 
 @pytest.fixture
-def site(box):
+def site(box, request):
+    """Its parameter is the section `customers`."""
     site = Hosted(box)
+    box.overrides = merge(box.overrides, {"customers": getattr(request, "param", {})})
     listener = {**box.base()["ingress"]["listeners"][0], "auth": "optional", "auth_in_clear": True}
     box.start(config=site.config({"ingress": {"limits": {"message_size": "64KiB"}, "listeners": [listener]}}))
     return site.sign_up()
@@ -61,6 +64,29 @@ def test_every_dialect_counts_and_a_repair_ends_the_problem(site):
     for _ in range(SAMPLE):
         assert site.sendgrid("a@dest.example")[0] == 202
     wait_until(lambda: not problems(box))
+
+
+@pytest.mark.parametrize(
+    ("site", "invalid_is_serious", "limit_is_serious"),
+    [
+        ({"own_tenants": ["shop"]}, True, True),
+        ({}, True, False),
+        ({"self_service": True}, False, False),
+        ({"own_tenants": ["blog"]}, False, False),
+    ],
+    ids=["own", "unknown", "self-service", "not-own"],
+    indirect=["site"],
+)
+def test_a_customer_does_not_degrade_health(site, invalid_is_serious, limit_is_serious):
+    def is_serious(reason):
+        (problem,) = wait_until(lambda: [p for p in problems(site.box) if reason in p["text"]])
+        return not problem.get("warning")
+
+    assert all(site.sendgrid("a@dest.example", template_id="d-gone")[0] == 400 for _ in range(SAMPLE))
+    assert is_serious("d-gone") == invalid_is_serious
+    site.api.change("tenants", "shop", intake_rate="1/h")
+    wait_until(lambda: native(site) == 429)
+    assert is_serious("intake rate") == limit_is_serious
 
 
 def test_wrong_secrets_and_untrusted_clients_are_no_problem(site):

@@ -1,9 +1,10 @@
 /* When most of an application's requests fail, and when that is over. */
-#include <cmocka.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#include <cmocka.h>
 
 #include "ingress/shell/applications/requests.h"
 

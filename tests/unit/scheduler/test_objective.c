@@ -1,9 +1,10 @@
 /* The objective for transactional mail: its counts against a list of every message, the periods, and the burn rates. */
-#include <cmocka.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#include <cmocka.h>
 
 #include "common/base/rng.h"
 #include "scheduler/objective/burn.h"

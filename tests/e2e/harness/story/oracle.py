@@ -13,6 +13,7 @@ DELAY_WARNING = 4 * HOUR
 STOP_LAG = 400  # seconds between the opening of a budget and the end of the clock's stop there
 HELD_BACK = 100  # recipients at one provider, from which it is a problem (docs/send/reputation.md)
 SILENCE = 10  # seconds without a delivery, after which an unreachable provider is one (docs/operate/monitoring.md)
+LATE_AFTER, LATE_CODES, LATE_PERIOD = 10, 5, 7 * HOUR  # of the problem mail_late (docs/operate/monitoring.md)
 RELAY = "relay"
 KINDS = {
     "notice": "the sender got a delay notice for list mail, or a notice without a reason",
@@ -232,9 +233,14 @@ class Oracle:
             return silent and any(t.unreachable and (t.delays("google") or not own) for t in troubles)
         return False
 
+    def are_codes_late(self, at):
+        waits = [(x.mail.at, min(at, self.awaited_until(x))) for x in self.letters.values() if not x.mail.list_sign]
+        return sum(end - begin > LATE_AFTER and end > at - LATE_PERIOD for begin, end in waits) >= LATE_CODES
+
     def check_notifications(self):
         for at, body in self.notifications:
             justified = any(t.notifies and t.begins <= at <= t.ends + STOP_LAG for t in self.plan.troubles)
+            justified |= body["problem"]["kind"] == "mail_late" and self.are_codes_late(at)
             if body["state"] == "begun" and not justified and not self.is_provider_problem(body["problem"], at):
                 yield "false-alarm", f"{body['problem']} on day {at / DAY:.2f}"
 
