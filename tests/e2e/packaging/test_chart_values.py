@@ -66,7 +66,8 @@ def test_labels_annotations_environment_and_user():
         for c in spec["containers"] + spec.get("initContainers", []):
             if c["name"] not in ("keys", "claim"):
                 assert [e["value"] for e in c["env"] if e["name"] == "A"] == ["own" if is_ingress else "all"]
-                assert c["envFrom"] == env["envFrom"]
+                optional = {"optional": True} if name.endswith("-upgrade") else {}
+                assert c["envFrom"] == [{"secretRef": {"name": "s", **optional}}]
     # Kubernetes refuses a change of these.
     before, after = (named(d, "StatefulSet")["scheduler"]["spec"] for d in (render(), docs))
     assert all(before[field] == after[field] for field in ("selector", "volumeClaimTemplates"))
