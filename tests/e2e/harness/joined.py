@@ -196,7 +196,7 @@ class Joined(Box):
         accepted, delivered = self.load.books.count(ACCEPTED), len(self.sink.all())
         wait_until(
             lambda: self.load.books.count(ACCEPTED) >= accepted + n and len(self.sink.all()) >= delivered + n,
-            90,
+            120,  # a new gate holds back for 91 s what a dead deliverer may have, which can be all of a small window
             "mail flows",
         )
 
