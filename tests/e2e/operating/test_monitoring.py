@@ -28,7 +28,7 @@ PORTS = {role: free_port() for role in ("ingress", "deliverer")}
 CONFIG = {"admin": {role: f"127.0.0.1:{p}" for role, p in PORTS.items()}, "queue": {"shards": 3},
           "providers": [{"name": "big", "domains": ["dest.example"]}], "customers": {"webhooks": {"allowed_networks": ["127.0.0.1/32"]}},
           "reputation": {"interval": "1s", "public_tenant_metrics": True},
-          "sources": [{"name": "out1", "ipv4": "127.0.8.1"}], "pools": [{"name": "default", "sources": ["out1"]}]}
+          "sources": [{"name": "out1", "ipv4": "127.0.8.1", "deliverers": ["mx.test.example"]}], "pools": [{"name": "default", "sources": ["out1"]}]}
 
 
 def rules():
