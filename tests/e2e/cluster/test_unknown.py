@@ -156,13 +156,17 @@ def test_an_export_says_when_the_log_has_aged(c):
         assert cli.run(*command.split()).returncode == PARTIAL, command
 
     clock.advance(120, step=10)  # the statistics count by the minute
-    id_ = c.submit("gone4@dest.example", letter("june"))
+    ids = []
+
+    @holds
+    def the_ingress_has_reconnected():
+        ids.append(c.submit("gone4@dest.example", letter("june")))
 
     @holds
     def what_is_younger_is_whole():
         assert len(export("june")["events"]) == 1 and not export("june")["aged"]
         assert listed("june").returncode == cli.run("events", "list", "--since", "1m").returncode == 0
-        assert not c.admin().get("/api/v2/log/search", id=id_)["aged"]
+        assert not c.admin().get("/api/v2/log/search", id=ids[0])["aged"]
 
 
 def test_suppressed_mail_is_not_shown_as_bounced(c):

@@ -24,6 +24,11 @@ LARGEST = 24 << 20
 ACTIONS = ("retry", "retry", "hold", "release", "requeue", "redirect", "bounce", "delete")
 BODIES = {
     "actOnMessages": lambda c: c.action(),
+    "changeCampaign": lambda c: {
+        "action": c.pick("cancel", "resume", "complete"),
+        "campaign": c.word(),
+        "new_name": True,
+    },
     "changeSuppressions": lambda c: {"action": c.pick("add", "add", "remove"), "addresses": c.people(c.pick(1, 10000))},
     "createWebhook": lambda c: {"label": c.word(), "url": c.orders["hook"]},
     "replaceWebhook": lambda c: {"url": c.orders["hook"] + c.word()},

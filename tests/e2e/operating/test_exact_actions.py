@@ -202,7 +202,8 @@ def test_each_action_does_what_its_preview_says(b, run):
             b.restart("scheduler")
     b.receiver.is_open = True
     for action in ("release", "retry"):
-        b.api.post(ACTIONS, {"action": action, "all": True})
+        settle(b.api)  # a retry skips the recipients who share an attempt with a released one
+        assert b.api.post(ACTIONS, {"action": action, "all": True})["busy"] == 0
     b.queue_empty(60)
     assert b.receiver.delivered() == collections.Counter(r.address for r in o.queue)
     reports = b"".join(t.content for t in b.sink.all()).decode()

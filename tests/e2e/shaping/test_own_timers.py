@@ -134,7 +134,7 @@ def test_a_list_leaves_within_30_days_or_is_refused(box):
     assert sorted(t.rcpts[0] for t in box.sink.all()) == sorted(campaign.people(60))
 
 
-def test_a_repeat_is_refused_while_forgotten_copies_wait(box):
+def test_readers_are_remembered_while_their_copies_wait(box):
     start(box)
     spring, summer = Campaign(box, "spring"), Campaign(box, "summer")
     for campaign in (spring, summer):
@@ -144,8 +144,7 @@ def test_a_repeat_is_refused_while_forgotten_copies_wait(box):
     pass_hours(box, 7 * 24, step=7 * 24)
     assert spring.send() == {"already": 3}
     pass_hours(box, 48, step=48)
-    refused = spring.run()
-    assert refused.returncode == 4 and "second copy" in refused.stderr, refused
+    assert spring.send() == {"already": 3}
     assert summer.send()["queued"] == 3 and len(box.messages()) == 6
 
 
