@@ -66,6 +66,8 @@ def test_more_waits_than_a_lane_holds(one_lane, mx):
 def test_many_jobs_at_once_go_without_contents(one_lane, mx):
     """They are 96 MB, which the lane could have kept."""
     box, domains = one_lane, 400
+    box.write_config({"memory": "64MiB"})  # then a few jobs fill a turn, however the credits arrive
+    box.restart("scheduler")
     host = mx(box)
     Cli(box).ok("dest", "suspend", "*")
     send(box, host, 0, domains)

@@ -28,7 +28,8 @@ def test_many_large_letters_at_once(box, letter):
     Cli(box).ok("dest", "suspend", "*")
     before = box.processes["ingress"].memory()
     with ThreadPoolExecutor(CLIENTS) as pool:
-        answers = Counter(pool.map(lambda i: api.post(simple(f"{i}@dest.example", **LETTERS[letter]))[0], range(CLIENTS)))
+        requests = [simple(f"{i}@dest.example", **LETTERS[letter]) for i in range(CLIENTS)]
+        answers = Counter(pool.map(lambda request: api.post(request)[0], requests))
     grown = box.processes["ingress"].memory() - before
     assert grown < 500 << 20  # with AddressSanitizer's quarantine
     assert answers[200] == len(box.messages()) and set(answers) <= {200, 429, 503}
