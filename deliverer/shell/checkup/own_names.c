@@ -60,8 +60,10 @@ size_t dlv_own_names(const struct pr_config *c, struct pr_arena *arena, struct o
         const char *host = pr_arena_cstr(arena, dlv_link_host(c->feedback.unsubscribe.url));
         add_name(c, (struct own_name){OWN_LINK, host, ""}, all, &n);
     }
-    for (const struct pr_conf_dkim_key *key = c->dkim.keys; key < c->dkim.keys + c->dkim.n_keys; key++)
+    for (size_t i = 0; i < c->dkim.n_keys; i++) {
+        const struct pr_conf_dkim_key *key = &c->dkim.keys[i];
         add_name(c, (struct own_name){OWN_DOMAIN, pr_sender_signing_domain(key, NULL), key->domain}, all, &n);
+    }
     return n;
 }
 
