@@ -27,7 +27,8 @@ static void check_path_record(const struct sender_facts *facts, enum sender_chec
 {
     struct sender_report report;
     pr_sender_check_record(facts, check, &report);
-    for (const struct sender_finding *f = report.findings; f < report.findings + report.n; f++) {
+    for (size_t i = 0; i < report.n; i++) {
+        const struct sender_finding *f = &report.findings[i];
         tally->bad += f->verdict == SENDER_BAD && !f->mild;
         to.found(to.data, facts->domain.ptr, f);
     }
@@ -79,7 +80,8 @@ size_t pr_sender_check_own_domain(const struct pr_config *c, struct sender_facts
     pr_sender_check(&facts, &report);
     if (plan.return_path != NULL && facts.spf_terms.len == 0 && report.n > 1)
         path = check_path(c, facts, to);
-    for (const struct sender_finding *f = report.findings; f < report.findings + report.n; f++) {
+    for (size_t i = 0; i < report.n; i++) {
+        const struct sender_finding *f = &report.findings[i];
         bool uncovered = f->check == SENDER_SPF ? f->absent : f->check == SENDER_COVERED && f->verdict == SENDER_BAD;
         /* Once the return path's record is corrected, so is a record that includes it. */
         bool follows = f->check == SENDER_SPF && path.bad > 0 && strstr(f->text, plan.return_path) != NULL;

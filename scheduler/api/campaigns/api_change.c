@@ -360,7 +360,8 @@ static int find_tenant(struct change *c)
     size_t found = 0;
     c->tenant = PR_SLICE_LIT("default");
     read_campaigns(c, PR_SLICE_LIT(""), &c->list);
-    for (const struct campaign_entry *e = c->list.items; e != c->list.items + c->list.n; e++) {
+    for (size_t i = 0; i < c->list.n; i++) {
+        const struct campaign_entry *e = &c->list.items[i];
         if (c->verb == RESUME && e->stop == NULL)
             continue;
         c->tenant = pr_arena_dup(&c->arena, pr_mail_tenant_of(e->name));

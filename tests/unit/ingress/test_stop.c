@@ -105,6 +105,7 @@ static int setup(void **state)
     b->shared.metrics = ing_im_metrics(b->shared.table);
     budget_set_limit(&b->shared.budget, 64u << 20);
     b->shared.shares = ing_shares_new(&b->shared.budget, NULL, 1);
+    b->shared.applications = ing_applications_new(NULL, b->shared.metrics, 1);
     assert_int_equal(ing_policy_new(b->config, NULL, b->shared.table, NULL, &b->policy), 0);
     b->node = pr_new(struct fake_node);
     b->node->keep = true;
@@ -140,6 +141,7 @@ static int teardown(void **state)
     pr_config_unref(b->config);
     ing_limits_free(b->shared.limits);
     ing_shares_free(b->shared.shares);
+    ing_applications_free(b->shared.applications);
     ing_im_table_free(b->shared.table);
     fake_forget(b->node);
     pr_free(b->node);
