@@ -53,7 +53,7 @@ static uint64_t copy_of(struct world *w, struct readers_id id, uint32_t reader)
 
 static void order(struct world *w, enum cmd_readers_op op, struct readers_id id, uint64_t time_ms)
 {
-    world_do(w, &(struct cmd){CMD_READERS, .readers = {op, readers_id_slice(&id), time_ms}});
+    world_do(w, &(struct cmd){CMD_READERS, .readers = {op, readers_id_slice(&id), .time_ms = time_ms}});
 }
 
 static void begin(struct world *w) { order(w, CMD_READERS_BEGIN, (struct readers_id){0}, 0); }

@@ -31,7 +31,8 @@ struct world {
 static void arrive(struct world *w)
 {
     uint64_t planned_ms = pr_rng_below(&w->rng, 4) == 0 ? pr_rng_below(&w->rng, (uint64_t)5 * MINUTE_MS) : 0;
-    w->mail[w->n] = (struct mail){{pr_rng_below(&w->rng, MAIL_CLASS_NR), w->now.ms + planned_ms}, true};
+    const enum mail_class class_ = (enum mail_class)pr_rng_below(&w->rng, MAIL_CLASS_NR);
+    w->mail[w->n] = (struct mail){{class_, w->now.ms + planned_ms}, true};
     sched_deadlines_add(&w->deadlines, w->mail[w->n++].m);
 }
 

@@ -128,6 +128,9 @@ static void test_jobs_with_long_groups_fit_their_frames(void **state)
     struct shard *s = x->shard;
     struct lane_facts lane = {.lane_id = 1};
     struct mail mail;
+    struct sched_config config;
+    sched_config_default(&config);
+    s->sched = sched_new(&config, &(const struct sched_actions){0}, NULL);
     s->o.metrics = sched_sm_metrics_new();
     pr_map_init(&s->lanes, 0);
     (void)pr_map_put(&s->lanes, lane.lane_id, &lane);
@@ -148,6 +151,8 @@ static void test_jobs_with_long_groups_fit_their_frames(void **state)
     pr_map_fini(&s->lanes);
     pr_metrics_free(s->o.metrics);
     s->o.metrics = NULL;
+    sched_free(s->sched);
+    s->sched = NULL;
 }
 
 int main(void)
