@@ -234,6 +234,9 @@ class Site:
             for what in STATE
         }
         lists["rates"] = [r["who"] for r in lists["rates"]]
+        for c in lists["campaigns"]:  # the wait for more mail ends by itself, at any moment
+            if c.pop("submitting", False) and c["state"] == "sending" and not c["recipients"]:
+                c["state"] = "done"
         return {what: comparable(rows) for what, rows in lists.items()}
 
     def arrived(self):

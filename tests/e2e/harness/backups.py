@@ -88,9 +88,11 @@ class Seaweed:
             )
 
     def wait_ready(self, *bucket_options):
+        """An object would create a missing bucket without the options, so the probe waits for the bucket."""
+
         def takes_objects():
             self.curl("", "-X", "PUT", *bucket_options)
-            return self.curl("/probe", "-X", "PUT", "-d", "x").returncode == 0
+            return self.curl("", "-I").returncode == 0 and self.curl("/probe", "-X", "PUT", "-d", "x").returncode == 0
 
         wait_until(takes_objects, 120, lambda: (self.dir / "log").read_text(errors="replace")[-2000:], poll=0.3)
 
