@@ -91,6 +91,15 @@ static unsigned reader_of(const struct pr_daemon *d)
     return (d->ops->reader == 0 ? PR_CONF_BY_ALL : d->ops->reader) | (unjoined ? PR_CONF_UNJOINED : 0U);
 }
 
+/* The broker opens only the files that its own last reading has named. If it finds an error, so will we. */
+static int read_files(const struct pr_daemon *d, unsigned reader, struct pr_config **ret,
+                      struct pr_conf_errors **reterr_errors)
+{
+    if (d->config != NULL && pr_brokered())
+        (void)pr_broker_ask(PR_BROKER_LOAD, "", 0);
+    return pr_config_load_by(reader, d->options.config, ret, reterr_errors);
+}
+
 /* Files must be watched before they are read, so that no change is missed. If the first reading names new files,
  * everything is read again. */
 static int load(struct pr_daemon *d, struct pr_config **ret, struct pr_conf_errors **reterr_errors)
@@ -100,14 +109,12 @@ static int load(struct pr_daemon *d, struct pr_config **ret, struct pr_conf_erro
         reader |= PR_CONF_AT_START;
     if (d->options.check)
         reader |= PR_CONF_WITH_KEYS;
-    if (d->config != NULL && pr_brokered()) /* if it finds an error, so will we */
-        (void)pr_broker_ask(PR_BROKER_LOAD, "", 0);
-    int rc = pr_config_load_by(reader, d->options.config, ret, reterr_errors);
+    int rc = read_files(d, reader, ret, reterr_errors);
     if (watch_files(d, rc == 0 ? watch_as(d, *ret) : d->config, *reterr_errors)) {
         if (rc == 0)
             pr_config_unref(*ret);
         pr_conf_errors_free(*reterr_errors);
-        rc = pr_config_load_by(reader, d->options.config, ret, reterr_errors);
+        rc = read_files(d, reader, ret, reterr_errors);
     }
     return rc;
 }
