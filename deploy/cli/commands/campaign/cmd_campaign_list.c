@@ -13,6 +13,11 @@ static void write_path(const char *campaign, const char *tenant, struct pr_buf *
     cli_http_parameter("tenant", tenant, out);
 }
 
+const char *cli_campaign_tenant(const struct cli *c)
+{
+    return cli_has(c, CLI_TENANT) ? c->values[CLI_TENANT] : "default";
+}
+
 json_t *cli_campaigns_named(const struct api *a, const char *campaign, const char *tenant)
 {
     struct api quiet = *a;

@@ -77,8 +77,6 @@ static int post(const struct cli *c, struct api *a, const char *tenant, const ch
 
 /* ---- campaign send ---- */
 
-static const char *tenant_of(const struct cli *c) { return cli_has(c, CLI_TENANT) ? c->values[CLI_TENANT] : "default"; }
-
 int cli_hours_read_options(const struct cli *c)
 {
     if (cli_has(c, CLI_HOURS) && cli_has(c, CLI_INJECT_URL))
@@ -97,10 +95,10 @@ int cli_hours_plan(const struct cli *c, struct api *a, json_t **ret)
 {
     json_t *answer = NULL;
     if (!cli_has(c, CLI_HOURS)) {
-        *ret = stored_hours(a, c->args[0], tenant_of(c));
+        *ret = stored_hours(a, c->args[0], cli_campaign_tenant(c));
         return CLI_OK;
     }
-    int code = post(c, a, tenant_of(c), c->values[CLI_HOURS],
+    int code = post(c, a, cli_campaign_tenant(c), c->values[CLI_HOURS],
                     json_pack("{s:b, s:b}", "new_name", true, "dry_run", true), &answer);
     *ret = json_incref(json_object_get(answer, "hours"));
     json_decref(answer);
@@ -112,7 +110,7 @@ int cli_hours_store(const struct cli *c, struct api *a)
     json_t *answer = NULL;
     if (!cli_has(c, CLI_HOURS))
         return CLI_OK;
-    int code = post(c, a, tenant_of(c), c->values[CLI_HOURS], json_pack("{s:b}", "new_name", true), &answer);
+    int code = post(c, a, cli_campaign_tenant(c), c->values[CLI_HOURS], json_pack("{s:b}", "new_name", true), &answer);
     if (code == CLI_OK && !cli_api_bool(answer, "everywhere"))
         code = cli_fail(CLI_UNAVAILABLE, "nothing was sent, because a shard has not confirmed the hours. Run the "
                                          "command again when every shard has a leader");

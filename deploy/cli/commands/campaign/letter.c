@@ -7,6 +7,7 @@
 #include "deploy/cli/commands/campaign/letter_faults.h"
 #include "deploy/cli/commands/campaign/letter_file.h"
 #include "deploy/cli/commands/campaign/mailing.h"
+#include "deploy/cli/commands/campaign/states.h"
 
 enum { FAULTS_SHOWN = 20, QUOTED_MAX = 80, SUBJECT_MAX = 64 << 10 };
 
@@ -159,7 +160,7 @@ static int add_stored(struct cli_letter *l, const struct cli *c, const struct ap
     json_t *stored = NULL;
     asking.may_lack = true;
     pr_buf_str(&path, CLI_API_V2 "templates/");
-    pr_percent_encode(pr_slice_str(cli_has(c, CLI_TENANT) ? c->values[CLI_TENANT] : "default"), &path);
+    pr_percent_encode(pr_slice_str(cli_campaign_tenant(c)), &path);
     pr_buf_char(&path, '/');
     pr_percent_encode(pr_slice_str(c->args[2] + strlen(CLI_STORED_TEMPLATE)), &path);
     int code = cli_api_one(&asking, "GET", pr_buf_cstr(&path), NULL, &stored);

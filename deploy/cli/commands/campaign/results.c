@@ -73,11 +73,9 @@ int cli_mailing_judge_earlier(const struct cli_mailing *m)
     return CLI_OK;
 }
 
-static const char *tenant_of(const struct cli *c) { return cli_has(c, CLI_TENANT) ? c->values[CLI_TENANT] : "default"; }
-
 int cli_mailing_check_state(const struct cli_mailing *m, json_t *summary)
 {
-    json_t *found = cli_campaigns_named(&m->api, m->c->args[0], tenant_of(m->c));
+    json_t *found = cli_campaigns_named(&m->api, m->c->args[0], cli_campaign_tenant(m->c));
     const json_t *own = json_array_get(found, 0), *stop = json_object_get(own, "suspension");
     struct pr_buf resume = {0};
     int code = CLI_OK;
@@ -102,7 +100,7 @@ static void say_complete(const struct cli_mailing *m)
     struct api quiet = m->api;
     json_t *answer = NULL;
     json_t *body = json_pack("{s:s, s:s, s:s, s:b}", "action", "complete", "campaign", m->c->args[0], "tenant",
-                             tenant_of(m->c), "new_name", true);
+                             cli_campaign_tenant(m->c), "new_name", true);
     quiet.quiet = quiet.said_unconfirmed = true;
     if (body != NULL)
         (void)cli_api_one(&quiet, "POST", CLI_CAMPAIGNS, body, &answer);

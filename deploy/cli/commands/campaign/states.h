@@ -12,6 +12,8 @@ int cli_cmd_campaign_list(struct cli *c);
 int cli_cmd_campaign_cancel(struct cli *c);
 int cli_cmd_campaign_resume(struct cli *c);
 
+/* The value of --tenant, or "default". */
+const char *cli_campaign_tenant(const struct cli *c);
 /* The campaigns of that name as a JSON array, or NULL; tenant NULL: of all. Prints nothing. */
 json_t *cli_campaigns_named(const struct api *a, const char *campaign, const char *tenant);
 /* Appends "campaign spring of shop". */
