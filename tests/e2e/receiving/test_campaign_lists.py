@@ -134,13 +134,15 @@ REFUSED = {
     "an unknown column": ("Email\na@\n", "Hi", ["--send-if", "Plan=gold"], 'no column "Plan"'),
     "an unknown form": ("Email,x\na@,1\n", IF, ["--read-as", "x=maybe"], "FORM is text"),
 }
+WRONG_FILE = {"joined tables", "a name in another encoding"}
 
 
-@pytest.mark.parametrize(("rows", "letter", "options", "said"), REFUSED.values(), ids=REFUSED)
-def test_what_is_ambiguous_reaches_nobody(campaign, rows, letter, options, said):
+@pytest.mark.parametrize("case", REFUSED)
+def test_what_is_ambiguous_reaches_nobody(campaign, case):
+    rows, letter, options, said = REFUSED[case]
     write(campaign, rows, letter)
     r = campaign.run("--yes", *options)
-    assert r.returncode in (1, 2) and said in r.stderr
+    assert r.returncode == (1 if case in WRONG_FILE else 2) and said in r.stderr
     assert not delivered(campaign, f".{campaign.name}@")
 
 
