@@ -165,11 +165,15 @@ int pr_text_open_buf(struct pr_buf *text, struct pr_text_fault *reterr_fault)
 
 bool pr_text_line(struct pr_slice *text, struct pr_slice *ret_line)
 {
+    enum { WINDOW = 256 }; /* or a text whose lines end in CR would be searched to its end for each line */
     size_t n = 0;
     if (text->len == 0)
         return false;
-    while (n < text->len && text->ptr[n] != '\n' && text->ptr[n] != '\r')
-        n++;
+    for (size_t plain = WINDOW; plain == WINDOW; n += plain) {
+        struct pr_slice window = pr_slice_head(pr_slice_from(*text, n), WINDOW);
+        window = pr_slice_head(window, pr_slice_find(window, '\n'));
+        plain = pr_slice_head(window, pr_slice_find(window, '\r')).len;
+    }
     *ret_line = pr_slice_head(*text, n);
     if (n < text->len)
         n += text->ptr[n] == '\r' && n + 1 < text->len && text->ptr[n + 1] == '\n' ? 2 : 1;
@@ -179,15 +183,17 @@ bool pr_text_line(struct pr_slice *text, struct pr_slice *ret_line)
 
 static bool is_space(char c) { return c == ' ' || (c >= '\t' && c <= '\r'); }
 
+static bool is_visible_ascii(char c) { return (unsigned char)c > ' ' && (unsigned char)c < 0x7f; }
+
 struct pr_slice pr_text_trim(struct pr_slice s)
 {
     uint32_t c;
-    for (size_t n; s.len > 0; s = pr_slice_from(s, n)) {
+    for (size_t n; s.len > 0 && !is_visible_ascii(s.ptr[0]); s = pr_slice_from(s, n)) {
         n = pr_utf8_first(s, &c);
         if (n == 0 || !(n == 1 ? is_space(s.ptr[0]) : invisible_name(c) != NULL))
             break;
     }
-    while (s.len > 0) {
+    while (s.len > 0 && !is_visible_ascii(s.ptr[s.len - 1])) {
         size_t n = 1;
         while (n < s.len && n < 4 && ((unsigned char)s.ptr[s.len - n] & 0xc0) == 0x80)
             n++;
@@ -207,7 +213,10 @@ static bool joins(struct pr_slice s, size_t at, size_t end)
 
 static int check(struct pr_slice whole, struct pr_slice part, bool visible, struct pr_text_fault *f)
 {
-    for (size_t i = 0, n; i < part.len; i += n) {
+    size_t i = 0;
+    while (i < part.len && is_visible_ascii(part.ptr[i]))
+        i++;
+    for (size_t n; i < part.len; i += n) {
         uint32_t c;
         const char *name = NULL;
         n = pr_utf8_first(pr_slice_from(part, i), &c);
@@ -228,7 +237,7 @@ static int check(struct pr_slice whole, struct pr_slice part, bool visible, stru
 
 int pr_text_check_utf8(struct pr_slice text, struct pr_text_fault *reterr_fault)
 {
-    return pr_utf8_valid(text) ? 0 : check(text, text, false, reterr_fault);
+    return pr_is_ascii(text) || pr_utf8_valid(text) ? 0 : check(text, text, false, reterr_fault);
 }
 
 int pr_text_check(struct pr_slice whole, struct pr_slice part, struct pr_text_fault *reterr_fault)

@@ -91,6 +91,23 @@ static void test_lines(void **state)
     }
 }
 
+/* Line ends are searched in pieces. */
+static void test_long_lines(void **state)
+{
+    static const char *const ends[] = {"\n", "\r", "\r\n"};
+    (void)state;
+    for (size_t i = 0; i < 600 * PR_ARRAY_LEN(ends); i++) {
+        size_t len = i / PR_ARRAY_LEN(ends);
+        struct pr_buf b = {0};
+        pr_buf_printf(&b, "%*s%s%*s", (int)len, "", ends[i % PR_ARRAY_LEN(ends)], (int)len + 1, "");
+        struct pr_slice text = pr_buf_slice(&b), line;
+        assert_true(pr_text_line(&text, &line) && line.len == len);
+        assert_true(pr_text_line(&text, &line) && line.len == len + 1);
+        assert_false(pr_text_line(&text, &line));
+        pr_buf_fini(&b);
+    }
+}
+
 static void test_trim(void **state)
 {
     static const char *const rows[][2] = {
@@ -162,7 +179,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_open),  cmocka_unit_test(test_lines),      cmocka_unit_test(test_trim),
-        cmocka_unit_test(test_check), cmocka_unit_test(test_check_utf8),
+        cmocka_unit_test(test_check), cmocka_unit_test(test_check_utf8), cmocka_unit_test(test_long_lines),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
