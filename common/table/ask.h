@@ -17,6 +17,8 @@ void pr_table_reader_free(struct pr_table_reader *r);
 
 /* value: as described in table.h. */
 enum pr_table_status pr_table_ask(struct pr_table_reader *r, struct pr_slice table, struct pr_slice key, struct pr_buf *ret_value);
+/* The same answer from a text table that is not open, for a program that has only one question. */
+enum pr_table_status pr_table_scan(const struct pr_conf_table *conf, struct pr_slice key, struct pr_buf *ret_value);
 /* A pr_table_fn that gives the answer to a struct mail_rewrite; it does not wait. */
 void pr_table_tell_rewrite(void *machine, enum pr_table_status status, struct pr_slice value);
 /* Looks up all that w asks for, until it has ended. */

@@ -172,7 +172,8 @@ static int load_text(const struct purpose *p, struct pr_conf_report *report, str
     if ((report->readers & (PR_CONF_BY_SCHEDULER | PR_CONF_BY_COMMAND)) != 0)
         pr_own_token_load(c);
     derive(c);
-    pr_conf_tables_derive(c, report);
+    if (pr_conf_looks_at_files(report))
+        pr_conf_tables_derive(c, report);
     pr_conf_tables_share(c);
     const struct conf_check check = {c, report};
     report->checking = true;

@@ -7,13 +7,24 @@
 /* Of the longest parent domain that is looked up: a client must not cause a query for each of 127 labels. */
 enum { PARENT_LABELS_MAX = 8 };
 
+/* The aliases may name thousands of them. */
+static bool is_virtual(const struct pr_config *c, struct pr_slice domain)
+{
+    struct pr_buf name = {0};
+    if (c->rewrite.n_virtual_domains == 0)
+        return false;
+    pr_mail_domain_normalize(domain, &name);
+    bool is = (uintptr_t)pr_conf_most_specific(&conf_impl(c)->roles, pr_buf_slice(&name)) == MAIL_DOMAIN_VIRTUAL;
+    pr_buf_fini(&name);
+    return is;
+}
+
 enum pr_domain_class pr_conf_domain_class(const struct pr_config *c, const struct pr_virtual *virtuals,
                                           struct pr_slice domain)
 {
     if (pr_conf_owns(c, domain))
         return PR_DOMAIN_OWN;
-    if (virtuals != NULL ? pr_virtual_has(virtuals, domain)
-                         : pr_conf_domain_listed(domain, c->rewrite.virtual_domains, c->rewrite.n_virtual_domains))
+    if (virtuals != NULL ? pr_virtual_has(virtuals, domain) : is_virtual(c, domain))
         return PR_DOMAIN_ALIAS;
     return pr_conf_domain_listed(domain, c->ingress.relay_domains, c->ingress.n_relay_domains) ? PR_DOMAIN_RELAY
                                                                                                : PR_DOMAIN_FOREIGN;

@@ -68,6 +68,9 @@ static void add_domain(struct pr_virtual *v, struct pr_slice domain)
     (void)pr_map_put_str(&v->seen, domain, v->names[v->n++]);
 }
 
+/* The colon is that of `name: value`. */
+static bool ends_key(char c) { return pr_is_blank(c) || c == ':' || c == '"'; }
+
 /* Takes a line `shop.example  anything`, whose key is a domain. */
 static void take_line(const struct pr_config *c, struct pr_virtual *v, struct pr_slice line)
 {
@@ -75,13 +78,12 @@ static void take_line(const struct pr_config *c, struct pr_virtual *v, struct pr
     if (line.len == 0 || line.ptr[0] == ' ' || line.ptr[0] == '\t' || line.ptr[0] == '#')
         return;
     line = pr_text_trim(line);
-    while (n < line.len && line.ptr[n] != ' ' && line.ptr[n] != '\t')
-        n++;
+    line = pr_slice_from(line, line.len > 0 && line.ptr[0] == '"');
+    for (; n < line.len && !ends_key(line.ptr[n]); n++)
+        if (line.ptr[n] == '@')
+            return;
     struct pr_slice key = pr_text_trim(pr_slice_head(line, n));
-    if (key.len > 0 && key.ptr[0] == '"')
-        key = pr_slice_from(key, 1);
-    key = pr_slice_head(key, PR_MIN(pr_slice_find(key, ':'), pr_slice_find(key, '"'))); /* as in a table: name: value */
-    if (pr_slice_find(key, '@') != SIZE_MAX || pr_slice_find(key, '.') == SIZE_MAX)
+    if (pr_slice_find(key, '.') == SIZE_MAX)
         return;
     struct pr_buf b = {0};
     pr_mail_domain_normalize(key, &b);
@@ -156,7 +158,7 @@ void pr_conf_tables_derive(struct pr_config *c, struct pr_conf_report *report)
     for (size_t at = 0; counts(c) && (t = next_table(c, &at)) != NULL;) {
         size_t before = v->n;
         (void)!take_table(c, v, t); /* pr_conf_tables_check reports a file that cannot be read */
-        if (t->file != NULL && v->n > before)
+        if (report != NULL && t->file != NULL && v->n > before)
             pr_conf_report_file(report, NULL, pr_slice_str(t->file)); /* a new domain in the file changes the configuration */
     }
     if (v->n > 0) {
@@ -167,4 +169,12 @@ void pr_conf_tables_derive(struct pr_config *c, struct pr_conf_report *report)
         c->rewrite.n_virtual_domains = v->n;
     }
     pr_virtual_unref(v);
+}
+
+void pr_virtual_complete(struct pr_config *c)
+{
+    pr_conf_tables_derive(c, NULL);
+    for (size_t i = 0; counts(c) && i < c->rewrite.n_virtual_domains; i++)
+        (void)pr_map_put_str(&conf_impl(c)->roles, pr_slice_str(c->rewrite.virtual_domains[i]),
+                             (void *)(uintptr_t)MAIL_DOMAIN_VIRTUAL);
 }

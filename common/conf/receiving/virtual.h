@@ -22,6 +22,10 @@ void pr_virtual_unref(struct pr_virtual *v);
 bool pr_virtual_has(const struct pr_virtual *v, struct pr_slice domain);
 char *const *pr_virtual_list(const struct pr_virtual *v, size_t *ret_n);
 
+/* A configuration that is loaded for commands alone lacks them, because few need them and the tables may be long. This adds
+ * them. Call it before the configuration is shared. */
+void pr_virtual_complete(struct pr_config *c);
+
 /* Calls the function for each file that they come from. */
 void pr_virtual_files(const struct pr_config *c, void (*fn)(void *data, const char *file), void *data);
 

@@ -1,6 +1,7 @@
 /* forwarding.c - checks SRS, ARC sealing and the rotation of keys. */
 #include <unistd.h>
 
+#include "common/conf/load/role_files.h"
 #include "common/conf/validate/check.h"
 #include "common/mailauth/dkim/key.h"
 
@@ -19,7 +20,8 @@ static void check_srs(const struct conf_check *k)
     }
     if (domain.ptr[0] == '.')
         error_at(k, at, "like forward.example.com", "senders are in one domain");
-    else if (!pr_conf_domain_listed(domain, c->ingress.own_domains, c->ingress.n_own_domains) &&
+    else if (pr_conf_looks_at_files(k->report) && /* the aliases may name it */
+             !pr_conf_domain_listed(domain, c->ingress.own_domains, c->ingress.n_own_domains) &&
              !pr_conf_domain_listed(domain, c->rewrite.virtual_domains, c->rewrite.n_virtual_domains))
         error_at(k, at, "add it to ingress.own_domains or rewrite.virtual_domains", "bounces to %s would be refused",
                  f->srs.domain);

@@ -49,7 +49,7 @@ void pr_conf_tables_share(struct pr_config *c)
     for (size_t i = 0; i < c->n_tables; i++) {
         struct pr_conf_table *t = &c->tables[i];
         choose_keys(c, t);
-        if (takes[t->type].remote || (t->type == PR_TABLE_SQLITE && t->query == NULL)) {
+        if (takes[t->type].remote || t->type == PR_TABLE_TEXT || (t->type == PR_TABLE_SQLITE && t->query == NULL)) {
             t->shared = pr_arena_zalloc(&conf_impl(c)->arena, sizeof *t->shared);
             (void)pthread_mutex_init(&t->shared->lock, NULL);
         }

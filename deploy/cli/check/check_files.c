@@ -21,6 +21,7 @@ struct judging {
     const struct pr_conf_table *table;
     bool access; /* restrictions use its values as actions */
     struct pr_table_reader *reader; /* NULL: it has no aliases */
+    struct mail_rewrite_rules rules;
     unsigned expanded;
     cli_finding_fn fn;
     void *data;
@@ -85,13 +86,12 @@ static void check_address(struct judging *j, enum mail_map map, unsigned line, s
         [MAIL_MAP_ALIASES] = MAIL_REWRITE_RECIPIENT,           [MAIL_MAP_GENERIC] = MAIL_REWRITE_OUTGOING,
         [MAIL_MAP_SENDER_BCC] = MAIL_REWRITE_SENDER_BCC,       [MAIL_MAP_RECIPIENT_BCC] = MAIL_REWRITE_RECIPIENT_BCC,
     };
-    struct mail_rewrite_rules rules;
+    struct mail_rewrite_rules rules = j->rules;
     struct mail_rewrite_question q;
     struct pr_buf address = {0};
     enum mail_rewrite_state state;
     if (pr_slice_find_slice(value, PR_SLICE_LIT(" #")) != SIZE_MAX)
         say(j, PR_CONF_WARNING, line, "the text after # is ignored as a comment: put comments on their own line");
-    pr_config_rewrite_rules(j->config, &rules);
     rules.role = NULL;
     rules.canonical_off = 0;
     for (unsigned m = 0; m < MAIL_MAP_NR; m++)
@@ -119,11 +119,9 @@ static void check_address(struct judging *j, enum mail_map map, unsigned line, s
 /* Expands an alias with all tables. Others may lead back to it. */
 static void check_loop(struct judging *j, unsigned line, struct pr_slice key)
 {
-    struct mail_rewrite_rules rules;
     struct pr_buf address = {0};
-    pr_config_rewrite_rules(j->config, &rules);
-    if (j->expanded++ < EXPANDED_MAX && address_for(j, key, rules.origin, &address)) {
-        struct mail_rewrite *w = pr_mail_rewrite_new(&rules, MAIL_REWRITE_RECIPIENT, pr_buf_slice(&address), true);
+    if (j->expanded++ < EXPANDED_MAX && address_for(j, key, j->rules.origin, &address)) {
+        struct mail_rewrite *w = pr_mail_rewrite_new(&j->rules, MAIL_REWRITE_RECIPIENT, pr_buf_slice(&address), true);
         enum mail_rewrite_state state = pr_table_rewrite(j->reader, w);
         if (state == MAIL_REWRITE_LOOP)
             say(j, PR_CONF_WARNING, line, "%.*s: mail for it gets 451", PR_SLICE_ARG(pr_mail_rewrite_why(w)));
@@ -229,10 +227,16 @@ static bool needs_no_values(const struct pr_config *c, const char *table)
            pr_name_listed(name, c->ingress.relay_recipients, c->ingress.n_relay_recipients);
 }
 
-static void check_table(const struct pr_config *c, const struct pr_conf_table *t, bool offline, cli_finding_fn fn, void *data)
+/* *reader: NULL until a table has aliases. It comes first, because a text table is parsed only once while it is open. */
+static void check_table(const struct pr_config *c, const struct pr_conf_table *t, enum cli_check_scope scope,
+                        struct pr_table_reader **reader, cli_finding_fn fn, void *data)
 {
     struct judging j = {.config = c, .table = t, .access = decides_access(c, t->name), .fn = fn, .data = data};
     struct pr_table_notes notes = {0};
+    const bool offline = scope == CLI_CHECK_OFFLINE;
+    pr_config_rewrite_rules(c, &j.rules);
+    if (!offline && scope != CLI_CHECK_ERRORS && (names(c, MAIL_MAP_VIRTUAL_ALIASES, t->name) || names(c, MAIL_MAP_ALIASES, t->name)))
+        j.reader = *reader = *reader != NULL ? *reader : pr_table_reader_new((struct pr_config *)(uintptr_t)c);
     int rc = pr_table_is_lost(c, t, &notes) ? PR_EPARSE : offline ? pr_table_check_offline(t, &notes) : pr_table_check(t, &notes);
     struct pr_slice rest = pr_buf_slice(&notes.text), line;
     struct pr_buf text = {0};
@@ -256,22 +260,21 @@ static void check_table(const struct pr_config *c, const struct pr_conf_table *t
                       notes.wrong + notes.warnings - PR_TABLE_NOTES_MAX);
         fn(data, notes.wrong > 0 ? PR_CONF_ERROR : PR_CONF_WARNING, pr_buf_cstr(&text));
     }
-    if (rc == 0 && !offline && (names(c, MAIL_MAP_VIRTUAL_ALIASES, t->name) || names(c, MAIL_MAP_ALIASES, t->name)))
-        j.reader = pr_table_reader_new((struct pr_config *)(uintptr_t)c);
     if (rc == 0)
         pr_table_each(t, on_entry, &j);
     if (rc == 0 && t->type == PR_TABLE_CIDR)
         pr_table_cidr_values(t, on_value, &j);
     if (rc == 0 && pr_conf_table_has_patterns(t))
         pr_table_pcre_values(t, on_value, &j);
-    pr_table_reader_free(j.reader);
     pr_buf_fini(&text);
     pr_table_notes_fini(&notes);
 }
 
 void cli_check_table(const struct pr_config *c, const struct pr_conf_table *t, cli_finding_fn fn, void *data)
 {
-    check_table(c, t, false, fn, data);
+    struct pr_table_reader *reader = NULL;
+    check_table(c, t, CLI_CHECK_ALL, &reader, fn, data);
+    pr_table_reader_free(reader);
 }
 
 struct adding {
@@ -401,6 +404,7 @@ static void check_status_filter(const struct pr_conf_names *files, struct pr_con
 void cli_check_files(const struct pr_config *c, enum cli_check_scope scope, struct pr_conf_errors *e)
 {
     bool inline_only = scope == CLI_CHECK_INLINE, offline = scope == CLI_CHECK_OFFLINE;
+    struct pr_table_reader *reader = NULL;
     if (!inline_only) {
         check_rules(c, &c->ingress.checks, false, e);
         for (size_t i = 0; i < c->ingress.n_listeners; i++)
@@ -426,6 +430,7 @@ void cli_check_files(const struct pr_config *c, enum cli_check_scope scope, stru
         const char *file = c->tables[i].file;
         bool within = file == NULL && c->tables[i].n_servers == 0;
         if (within || (!inline_only && (file == NULL || is_there(file))))
-            check_table(c, &c->tables[i], offline, add_message, &a);
+            check_table(c, &c->tables[i], scope, &reader, add_message, &a);
     }
+    pr_table_reader_free(reader);
 }

@@ -12,6 +12,7 @@ void cli_check_table(const struct pr_config *c, const struct pr_conf_table *t, c
 enum cli_check_scope {
     CLI_CHECK_INLINE,  /* only entries in the configuration itself */
     CLI_CHECK_OFFLINE, /* also files, but nothing that needs a socket */
+    CLI_CHECK_ERRORS,  /* all, except the expansion of each alias, which is slow and only warns */
     CLI_CHECK_ALL,
 };
 /* Adds findings to the messages of a load. */

@@ -111,7 +111,7 @@ static int inspect_look(const char *user, void *data)
         check_access(i, user, e);
     }
     if (config != NULL)
-        cli_check_files(config, i->what->offline ? CLI_CHECK_OFFLINE : CLI_CHECK_ALL, e);
+        cli_check_files(config, i->what->offline ? CLI_CHECK_OFFLINE : i->what->errors_only ? CLI_CHECK_ERRORS : CLI_CHECK_ALL, e);
     pr_conf_errors_raise(e);
     int code = i->what->tell(e, user, i->what->data);
     pr_conf_errors_free(own);

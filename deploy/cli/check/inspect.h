@@ -19,6 +19,7 @@ struct cli_inspection {
     const char *part;     /* if `file` is a directory: the file in it that gets the text */
     bool in_use;          /* the daemons read this file */
     bool offline;         /* open no socket */
+    bool errors_only;     /* some warnings may be left out */
     int (*tell)(const struct pr_conf_errors *e, const char *user, void *data); /* once; its exit code is the result */
     void *data;
 };

@@ -487,7 +487,8 @@ static int take_file(const struct cli *c, const char *file, const char *from)
         code = edit_open(&e, part.len > 0 ? pr_buf_cstr(&part) : file);
     e.now = text;
     if (code == CLI_OK) {
-        struct cli_inspection what = {.file = file, .text = pr_buf_slice(&e.now), .part = part.len > 0 ? e.file : NULL, .tell = tell_errors};
+        struct cli_inspection what = {.file = file, .text = pr_buf_slice(&e.now), .part = part.len > 0 ? e.file : NULL,
+                                      .errors_only = true, .tell = tell_errors};
         code = cli_inspect(c, &what);
     }
     if (code == CLI_OK)
@@ -509,7 +510,7 @@ int cli_cmd_config_apply(struct cli *c)
     int code = cli_api_init(&a, c);
     if (code == CLI_OK)
         code = c->n_args > 0 ? take_file(c, file, c->args[0])
-                             : cli_inspect(c, &(struct cli_inspection){.file = file, .in_use = true, .tell = tell_errors});
+                             : cli_inspect(c, &(struct cli_inspection){.file = file, .in_use = true, .errors_only = true, .tell = tell_errors});
     if (code == CLI_OK)
         code = apply_all(c, &a);
     struct pr_config *next = NULL;

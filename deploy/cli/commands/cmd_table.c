@@ -3,6 +3,7 @@
 
 #include "common/base/json.h"
 #include "common/base/text.h"
+#include "common/conf/receiving/virtual.h"
 #include "common/mail/address.h"
 #include "common/table/ask.h"
 #include "deploy/cli/base/commands.h"
@@ -173,6 +174,7 @@ int cli_cmd_table_check(struct cli *c)
     int code = cli_load_config(c, true, &config);
     if (code != CLI_OK)
         return code;
+    pr_virtual_complete(config);
     for (size_t i = 0; c->n_args == 0 && i < config->n_tables; i++)
         code = check_one(config, &config->tables[i], &out, code);
     for (unsigned i = 0; i < c->n_args && code != CLI_USAGE; i++) {
@@ -256,6 +258,7 @@ int cli_cmd_table_expand(struct cli *c)
     int code = cli_load_config(c, true, &config);
     if (code != CLI_OK)
         return code;
+    pr_virtual_complete(config);
     pr_config_rewrite_rules(config, &rules);
     static const enum mail_rewrite_what uses[2][2] = {{MAIL_REWRITE_RECIPIENT, MAIL_REWRITE_SENDER},
                                                       {MAIL_REWRITE_HEADER_RECIPIENT, MAIL_REWRITE_HEADER_SENDER}};

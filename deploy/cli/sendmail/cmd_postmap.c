@@ -90,7 +90,7 @@ static int open_map(struct postmap *p, const char *spec, struct map *m)
             p->program, 1, "fatal: unsupported table %s; for tables of the configuration use postrider table query",
             spec);
     (void)json_object_set_new(entry, "name", json_string("map"));
-    pr_buf_str(&text, "hostname: postmap.invalid\ntables:\n  - ");
+    pr_buf_str(&text, "hostname: postmap.invalid\nprovider_file: none\ntables:\n  - ");
     cli_api_dump(entry, true, &text);
     json_decref(entry);
     int rc = pr_config_parse(pr_buf_slice(&text), p->program, &m->config, &errors);
@@ -141,9 +141,12 @@ static enum pr_table_status look_up(struct postmap *p, struct map *maps, size_t 
     enum pr_table_status status = PR_TABLE_NOT_FOUND;
     struct pr_buf value = {0};
     for (size_t i = 0; i < n && status == PR_TABLE_NOT_FOUND; i++) {
-        if (maps[i].reader == NULL)
+        const struct pr_conf_table *table = &maps[i].config->tables[0];
+        bool scans = table->type == PR_TABLE_TEXT && strcmp(p->key, "-") != 0;
+        if (maps[i].reader == NULL && !scans)
             maps[i].reader = pr_table_reader_new(maps[i].config);
-        status = pr_table_ask(maps[i].reader, PR_SLICE_LIT("map"), key, &value);
+        status =
+            scans ? pr_table_scan(table, key, &value) : pr_table_ask(maps[i].reader, PR_SLICE_LIT("map"), key, &value);
         if (status == PR_TABLE_FAILED)
             (void)cli_sendmail_fail(p->program, 1, "fatal: table %s:%s: %s", maps[i].type, maps[i].name,
                                     pr_buf_cstr(&value));

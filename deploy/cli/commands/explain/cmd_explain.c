@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <uv.h>
 
+#include "common/conf/receiving/virtual.h"
 #include "common/filter/access/access.h"
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
@@ -391,6 +392,7 @@ int cli_cmd_explain(struct cli *c)
     int code = cli_load_config(c, true, &x.config);
     if (code != CLI_OK)
         return code;
+    pr_virtual_complete(x.config);
     if (!cli_has(c, CLI_TO) || !cli_has(c, CLI_CLIENT)) {
         code =
             cli_has(c, CLI_TO)

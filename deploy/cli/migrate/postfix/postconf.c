@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/conf/load.h"
 #include "common/conf/parse/value.h"
+#include "common/conf/receiving/virtual.h"
 #include "common/mail/rewrite/rewrite.h"
 #include "deploy/cli/migrate/migration.h"
 #include "deploy/cli/migrate/postfix/cf.h"
@@ -163,6 +164,7 @@ static bool read_ours(const struct request *r, struct pf_config *cf)
     struct pr_buf text = {0};
     if (cli_sendmail_config(r->config, &c) != 0)
         return false;
+    pr_virtual_complete(c);
     json_t *settings = settings_of(c, 0), *changed = settings_of(c, PR_CONF_SHOW_NON_DEFAULT);
     for (size_t i = 0; i < PR_ARRAY_LEN(answers); i++) {
         bool on_delivery = c->local.aliases.n > 0 && strcmp(answers[i].path, "rewrite.aliases") == 0;
