@@ -30,6 +30,8 @@ foreach(row ${rows})
     separate_arguments(row UNIX_COMMAND "${row}")
     pr_dependency(${row})
 endforeach()
+# yajl.pc names the headers' own folder, but they include each other as <yajl/NAME.h>.
+set_target_properties(PkgConfig::yajl PROPERTIES INTERFACE_INCLUDE_DIRECTORIES ${yajl_PREFIX}/include)
 
 # Without it, the tests are not built.
 pkg_check_modules(cmocka IMPORTED_TARGET cmocka>=1.1.5)

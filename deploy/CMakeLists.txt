@@ -4,11 +4,11 @@ pr_layer(cli_client deploy/cli/client cli_base client conf http join json schedu
 pr_layer(cli_check deploy/cli/check cli_base access auth bus checks client conf mail net replies rewrite sys table)
 pr_layer(cli_init deploy/cli/init cli_base cli_check conf dkim mail sender sys)
 pr_layer(cli_sendmail deploy/cli/sendmail cli_base cli_client client conf dsn ingress_core mail mime rewrite smtp sys table wire dep_cdb dep_lmdb)
-pr_layer(cli_migrate deploy/cli/migrate cli_base cli_client cli_check cli_sendmail auth conf dkim mail mime replies rewrite smtp sys dep_jansson
+pr_layer(cli_migrate deploy/cli/migrate cli_base json cli_client cli_check cli_sendmail auth conf dkim mail mime replies rewrite smtp sys dep_jansson
          dep_openssl dep_pcre2 dep_uv)
-pr_layer(cli_trial deploy/cli/trial cli_base cli_client cli_init client conf dkim http ingress_core mail mime sys dep_jansson)
-pr_layer(cli_customers deploy/cli/customers cli_base cli_client conf customers mail sys dep_jansson)
-pr_layer(cli_lists deploy/cli/lists cli_base handlebars mail replies dep_jansson)
+pr_layer(cli_trial deploy/cli/trial cli_base json cli_client cli_init client conf dkim http ingress_core mail mime sys dep_jansson)
+pr_layer(cli_customers deploy/cli/customers cli_base json cli_client conf customers mail sys dep_jansson)
+pr_layer(cli_lists deploy/cli/lists cli_base json handlebars mail replies dep_jansson)
 pr_layer(cli_commands deploy/cli/commands cli_base cli_lists cli_client cli_check cli_customers cli_init cli_sendmail cli_trial feedback handlebars access auth backup bus client conf customers deliverer_nexthop deliverer_shell
          dkim dns domain ingress_core join mail mailauth master mime net replies sender smtp sys table wire json dep_curl dep_jansson dep_openssl dep_pcre2 dep_uv)
 pr_layer(cli deploy/cli cli_base cli_client cli_init cli_sendmail cli_migrate cli_trial cli_customers cli_commands net sys wire)

@@ -12,7 +12,7 @@
 set -euo pipefail
 
 RUNTIME_12="libcrypt1 libuv1 libzmq5 libprotobuf-c1 librocksdb7.8 libssl3 libc-ares2 libyaml-0-2 libmicrohttpd12 libjansson4
- libpcre2-8-0 libsqlite3-0 libcdb1 liblmdb0 libidn2-0 libraft0 libxxhash0 libzstd1 zlib1g libglib2.0-0"
+ libyajl2 libpcre2-8-0 libsqlite3-0 libcdb1 liblmdb0 libidn2-0 libraft0 libxxhash0 libzstd1 zlib1g libglib2.0-0"
 TEST="git mold binutils libcmocka-dev python3 python3-pytest python3-pytest-xdist python3-dnslib python3-aiosmtpd python3-yaml
  python3-jsonschema python3-openssl python3-cryptography python3-dkim python3-authres python3-spf python3-nacl python3-prometheus-client
  swaks libnet-ssleay-perl libmail-srs-perl libmilter1.0.1 kcat openssl curl jq iproute2 procps mount netbase xz-utils zstd"

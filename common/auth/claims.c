@@ -4,6 +4,7 @@
 
 #include "common/auth/users.h"
 #include "common/base/scan.h"
+#include "common/json/read.h"
 #include "common/mail/text.h"
 
 enum { SKEW_S = 60 };
@@ -59,7 +60,7 @@ static const json_t *trusted_claim(const json_t *object, struct pr_slice name)
 
 const char *pr_claims_login(struct pr_slice json, const struct pr_claims_rules *r, pr_wall now, struct pr_buf *ret_login)
 {
-    json_t *claims = json_loadb(json.ptr, json.len, JSON_REJECT_DUPLICATES, NULL);
+    json_t *claims = pr_tree_read(json, JSON_REJECT_DUPLICATES, NULL);
     const char *why = json_is_object(claims) ? check(claims, r, (int64_t)(now.ms / 1000)) : "the claims are not JSON";
     struct pr_slice login = {0};
     for (size_t i = 0; i < r->n_login && login.len == 0; i++) {
@@ -84,7 +85,7 @@ static const json_t *claim_at(const json_t *object, struct pr_slice path)
 
 void pr_claims_each(struct pr_slice json, const char *name, void (*each)(void *data, const char *value), void *data)
 {
-    json_t *claims = json_loadb(json.ptr, json.len, JSON_REJECT_DUPLICATES, NULL);
+    json_t *claims = pr_tree_read(json, JSON_REJECT_DUPLICATES, NULL);
     const json_t *claim = claim_at(claims, pr_slice_str(name));
     if (json_is_string(claim))
         each(data, json_string_value(claim));

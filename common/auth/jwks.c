@@ -9,6 +9,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/base64.h"
+#include "common/json/read.h"
 
 enum { KEYS_MAX = 100, RSA_BITS_MIN = 2048 };
 
@@ -131,7 +132,7 @@ static void add_key(struct pr_jwks *k, const json_t *key)
 
 int pr_jwks_parse(struct pr_slice json, struct pr_jwks **ret, const char **reterr_text)
 {
-    json_t *root = json_loadb(json.ptr, json.len, JSON_REJECT_DUPLICATES, NULL), *list = json_object_get(root, "keys");
+    json_t *root = pr_tree_read(json, JSON_REJECT_DUPLICATES, NULL), *list = json_object_get(root, "keys");
     struct pr_jwks *k = pr_new(struct pr_jwks);
     for (size_t i = 0; i < json_array_size(list); i++)
         add_key(k, json_array_get(list, i));
@@ -236,7 +237,7 @@ const char *pr_jwks_open(const struct pr_jwks *k, struct pr_slice token, struct 
     const char *why = "not a signed token (JWT)";
     if (rest.ptr != NULL && coded_signature.ptr != NULL && decode(coded_header, &header) && decode(coded_claims, &claims) &&
         decode(coded_signature, &signature) && signature.len > 0) {
-        json_t *h = json_loadb(header.ptr, header.len, JSON_REJECT_DUPLICATES, NULL);
+        json_t *h = pr_tree_read(pr_buf_slice(&header), JSON_REJECT_DUPLICATES, NULL);
         why = check(k, h, pr_slice(token.ptr, coded_header.len + 1 + coded_claims.len), pr_buf_slice(&signature));
         json_decref(h);
     }

@@ -7,6 +7,7 @@
 #include "common/base/json.h"
 #include "common/base/scan.h"
 #include "common/conf/joined.h"
+#include "common/json/read.h"
 #include "common/net/client/socket.h"
 #include "common/sys/clock.h"
 
@@ -26,10 +27,7 @@ static uint64_t number_of(const json_t *o, const char *key)
     return pr_parse_hex64(pr_slice_str(json_string_value(json_object_get(o, key))), &n) == 0 ? n : 0;
 }
 
-static json_t *load(struct pr_slice text)
-{
-    return json_loadb(text.len == 0 ? "" : text.ptr, text.len, JSON_REJECT_DUPLICATES, NULL);
-}
+static json_t *load(struct pr_slice text) { return pr_tree_read(text, JSON_REJECT_DUPLICATES, NULL); }
 
 unsigned pr_join_request_roles(const struct pr_join_request *r)
 {

@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/controls/controls.h"
+#include "common/json/read.h"
 
 const char *pr_tree_text(const json_t *o, const char *key)
 {
@@ -67,10 +68,7 @@ void pr_tree_cut(json_t *list, size_t most)
         (void)json_array_remove(list, json_array_size(list) - 1);
 }
 
-json_t *pr_tree_parse(struct pr_slice text)
-{
-    return text.len == 0 ? NULL : json_loadb(text.ptr, text.len, JSON_ALLOW_NUL, NULL);
-}
+json_t *pr_tree_parse(struct pr_slice text) { return pr_tree_read(text, JSON_ALLOW_NUL, NULL); }
 
 static int on_piece(const char *piece, size_t n, void *out)
 {
@@ -82,18 +80,4 @@ void pr_tree_write(const json_t *value, struct pr_buf *out)
 {
     (void)json_dump_callback(value, on_piece, out, JSON_COMPACT);
     pr_buf_char(out, '\n');
-}
-
-/* Each comma and bracket outside of strings begins at most one value. */
-size_t pr_tree_count_values(struct pr_slice json)
-{
-    size_t n = 1;
-    bool quoted = false;
-    for (size_t i = 0; i < json.len; i++) {
-        char c = json.ptr[i];
-        i += quoted && c == '\\';
-        quoted ^= c == '"';
-        n += !quoted && (c == ',' || c == '[' || c == '{');
-    }
-    return n;
 }

@@ -21,8 +21,6 @@ int pr_tree_by_members(const json_t *a, const json_t *b, const char *by);
 /* Drops what is beyond `most`. */
 void pr_tree_cut(json_t *list, size_t most);
 
-/* An upper limit, without parsing: "[]," takes fifty times its size when it is parsed. */
-size_t pr_tree_count_values(struct pr_slice json);
 /* NULL if it is not an object or an array. */
 json_t *pr_tree_parse(struct pr_slice text);
 /* Appends one line. */

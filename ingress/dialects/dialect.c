@@ -2,6 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
+#include "common/json/read.h"
 #include "common/json/tree.h"
 #include "common/mail/mime/lex.h"
 #include "common/mail/mime/mime.h"
@@ -150,15 +151,14 @@ void ing_dialect_add_value(const json_t *value, struct pr_buf *out)
 json_t *ing_dialect_parse(struct ing_translation *t, const char *name, struct pr_slice text)
 {
     json_error_t error;
-    if (pr_tree_count_values(text) > VALUES_MAX) {
-        (void)ing_dialect_fail(t, "%s has more than %d values", name, VALUES_MAX);
-        return NULL;
-    }
-    json_t *value = json_loadb(text.len == 0 ? "" : text.ptr, text.len, 0, &error);
+    json_t *value = pr_tree_read_limited(text, 0, VALUES_MAX, &error);
     if (json_is_object(value))
         return value;
-    (void)ing_dialect_fail(t, "%s is not a JSON object%s%s", name, value == NULL ? ": " : "",
-                           value == NULL ? error.text : "");
+    if (value == NULL && pr_tree_too_many(&error))
+        (void)ing_dialect_fail(t, "%s has more than %d values", name, VALUES_MAX);
+    else
+        (void)ing_dialect_fail(t, "%s is not a JSON object%s%s", name, value == NULL ? ": " : "",
+                               value == NULL ? error.text : "");
     json_decref(value);
     return NULL;
 }

@@ -2,7 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/text.h"
-#include "common/json/tree.h"
+#include "common/json/read.h"
 #include "ingress/inject/inject_members.h"
 
 /* Parsed values take many times the memory of their text, so both are limited. */
@@ -46,18 +46,21 @@ static size_t line_max(const struct inject_lines *l) { return l->head_bytes == 0
 static json_t *parse(const struct inject_lines *l, struct pr_slice text)
 {
     json_error_t error;
-    json_t *value = NULL;
+    size_t flags = JSON_REJECT_DUPLICATES | JSON_DECODE_ANY;
+    json_t *value = l->too_long ? NULL : pr_tree_read_limited(text, flags, LINE_VALUES_MAX, &error);
+    if (value != NULL)
+        return value;
     if (l->too_long && l->head_bytes == 0)
         (void)ing_inject_fail(l->request, 413, "the message is larger than %llu octets",
                               (unsigned long long)l->request->limits.message_size_max);
     else if (l->too_long)
         (void)ing_inject_fail(l->request, 413, "the line is longer than %zu octets", line_max(l));
-    else if (pr_tree_count_values(text) > LINE_VALUES_MAX)
+    else if (pr_tree_too_many(&error))
         (void)ing_inject_fail(l->request, 413, "the line has more than %d values", LINE_VALUES_MAX);
-    else if ((value = json_loadb(text.ptr, text.len, JSON_REJECT_DUPLICATES | JSON_DECODE_ANY, &error)) == NULL)
+    else
         (void)ing_inject_fail(l->request, 400, "column %d: %s; each line must be one JSON value in UTF-8", error.column,
                               error.text);
-    return value;
+    return NULL;
 }
 
 static bool read_message(struct inject_lines *l, struct pr_slice text)

@@ -8,7 +8,7 @@
 #include "common/base/suggest.h"
 #include "common/base/text.h"
 #include "common/base/base64.h"
-#include "common/json/tree.h"
+#include "common/json/read.h"
 #include "common/mail/mime/mime.h"
 #include "common/mail/text.h"
 #include "ingress/inject/inject_members.h"
@@ -347,12 +347,10 @@ static bool load(struct inject_request *r, struct pr_slice body)
     struct pr_text_fault fault;
     json_error_t error;
     bool ok = pr_text_open(body, &room, &text, &fault) == 0 || ing_inject_fail(r, 400, "%s", fault.text);
-    if (ok && pr_tree_count_values(text) > values_max)
-        ok = ing_inject_fail(r, 413, "more than %zu values" INJECT_STREAM_HINT, values_max);
-    if (ok) {
-        r->root = json_loadb(text.ptr == NULL ? "" : text.ptr, text.len, JSON_REJECT_DUPLICATES, &error);
-        ok = r->root != NULL || ing_inject_fail(r, 400, "line %d column %d: %s", error.line, error.column, error.text);
-    }
+    r->root = ok ? pr_tree_read_limited(text, JSON_REJECT_DUPLICATES, values_max, &error) : NULL;
+    if (ok && r->root == NULL)
+        ok = pr_tree_too_many(&error) ? ing_inject_fail(r, 413, "more than %zu values" INJECT_STREAM_HINT, values_max)
+                                      : ing_inject_fail(r, 400, "line %d column %d: %s", error.line, error.column, error.text);
     pr_buf_fini(&room);
     return ok;
 }

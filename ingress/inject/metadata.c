@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "common/json/read.h"
 #include "common/mail/sender_data.h"
 #include "common/mail/text.h"
 #include "ingress/dialects/dialect.h"
@@ -73,7 +74,7 @@ const char *ing_metadata_write(const json_t *value, struct pr_buf *out)
 
 static json_t *load(struct pr_slice text)
 {
-    return text.len == 0 ? json_object() : json_loadb(text.ptr, text.len, JSON_REJECT_DUPLICATES, NULL);
+    return text.len == 0 ? json_object() : pr_tree_read(text, JSON_REJECT_DUPLICATES, NULL);
 }
 
 const char *ing_metadata_read(struct pr_slice text, struct pr_buf *out)

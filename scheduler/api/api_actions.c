@@ -4,6 +4,7 @@
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/base/scan.h"
+#include "common/json/read.h"
 #include "common/json/tree.h"
 #include "common/mail/address.h"
 #include "common/net/problems.h"
@@ -283,7 +284,7 @@ json_t *sched_api_read_json(const struct pr_http_request *req, const char *known
 {
     struct pr_slice text = pr_http_body(req);
     json_error_t error;
-    json_t *body = json_loadb(text.len == 0 ? "{}" : text.ptr, text.len == 0 ? 2 : text.len, JSON_REJECT_DUPLICATES, &error);
+    json_t *body = pr_tree_read(text.len == 0 ? PR_SLICE_LIT("{}") : text, JSON_REJECT_DUPLICATES, &error);
     const char *unknown = json_is_object(body) ? unknown_member(body, known) : NULL;
     if (unknown == NULL)
         drop_nulls(body);

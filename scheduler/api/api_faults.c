@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
+#include "common/json/read.h"
 #include "common/json/tree.h"
 #include "scheduler/api/api.h"
 
@@ -45,7 +46,7 @@ static void merge(struct faults *f, json_t *item)
 static void take(void *data, struct pr_slice list)
 {
     json_error_t error;
-    json_t *o = json_loadb(list.ptr, list.len, 0, &error), *item;
+    json_t *o = pr_tree_read(list, 0, &error), *item;
     size_t i;
     json_array_foreach(json_object_get(o, "faults"), i, item)
         merge(data, item);

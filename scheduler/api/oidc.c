@@ -9,6 +9,7 @@
 #include "common/auth/jwks.h"
 #include "common/base/alloc.h"
 #include "common/conf/member_admin.h"
+#include "common/json/read.h"
 #include "common/net/client/fetch.h"
 #include "common/net/failures.h"
 #include "common/sys/clock.h"
@@ -82,7 +83,7 @@ static bool discover(const struct pr_conf_oidc *c, struct pr_buf *ret, struct pr
         pr_strdup_printf("%.*s/.well-known/openid-configuration", (int)(len - (c->issuer[len - 1] == '/')), c->issuer);
     struct pr_buf text = {0};
     bool ok = fetch(c, url, &text, reterr);
-    json_t *document = ok ? json_loadb(text.ptr, text.len, 0, NULL) : NULL;
+    json_t *document = ok ? pr_tree_read(pr_buf_slice(&text), 0, NULL) : NULL;
     const char *issuer = json_string_value(json_object_get(document, "issuer"));
     const char *keys_url = json_string_value(json_object_get(document, "jwks_uri"));
     if (ok && (issuer == NULL || keys_url == NULL))

@@ -1,3 +1,4 @@
+#include "common/json/read.h"
 #include "scheduler/api/api.h"
 
 #include <jansson.h>
@@ -10,7 +11,7 @@ enum { LISTED_MAX = 500 };
 /* Takes only the fields that we know, because the list comes from another process. */
 static void add_list(json_t *all, const char *role, struct pr_slice node, struct pr_slice list)
 {
-    json_t *items = json_loadb(list.ptr, list.len, 0, NULL), *item;
+    json_t *items = pr_tree_read(list, 0, NULL), *item;
     size_t i;
     json_array_foreach (items, i, item) {
         const char *kind, *subject, *text;

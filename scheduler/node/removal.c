@@ -4,6 +4,7 @@
 
 #include "common/base/json.h"
 #include "common/conf/member_admin.h"
+#include "common/json/read.h"
 #include "common/net/client/call.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
@@ -13,7 +14,7 @@ enum { ASK_MS = 10000, ANSWER_MAX = 64 * 1024 };
 
 static void say_refusal(const struct http_answer *a, struct pr_buf *out)
 {
-    json_t *o = json_loadb(a->body.ptr, a->body.len, 0, NULL);
+    json_t *o = pr_tree_read(pr_buf_slice(&a->body), 0, NULL);
     const char *text = json_string_value(json_object_get(json_object_get(o, "error"), "message"));
     if (text != NULL)
         pr_buf_str(out, text);

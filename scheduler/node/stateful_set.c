@@ -2,6 +2,7 @@
 
 #include <jansson.h>
 
+#include "common/json/read.h"
 #include "common/net/client/kubernetes.h"
 
 enum { TIMEOUT_MS = 3000 };
@@ -9,7 +10,7 @@ enum { TIMEOUT_MS = 3000 };
 /* A Scale leaves out replicas that are 0. */
 static bool read_scale(struct pr_slice text, uint32_t *ret)
 {
-    json_t *o = json_loadb(text.ptr, text.len, 0, NULL);
+    json_t *o = pr_tree_read(text, 0, NULL);
     const json_t *replicas = json_object_get(json_object_get(o, "spec"), "replicas");
     json_int_t n = json_integer_value(replicas);
     bool valid = pr_slice_eq_str(pr_slice_str(json_string_value(json_object_get(o, "kind"))), "Scale") &&

@@ -28,6 +28,7 @@ LIBRARY_HEADERS = {
     "dep_microhttpd": r"microhttpd\.h",
     "dep_gnutls": r"gnutls/.*",
     "dep_jansson": r"jansson\.h",
+    "dep_yajl": r"yajl/.*",
     "dep_pcre2": r"pcre2\.h",
     "dep_sqlite": r"sqlite3\.h",
     "dep_cdb": r"cdb\.h",

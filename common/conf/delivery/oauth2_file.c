@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 
 #include "common/conf/url.h"
+#include "common/json/read.h"
 #include "common/sys/broker.h"
 #include "common/sys/file.h"
 
@@ -24,7 +25,7 @@ static const char *flaw_of(const json_t *client)
 static json_t *parse_client(struct pr_buf *text, struct pr_buf *why)
 {
     json_error_t error;
-    json_t *client = json_loads(pr_buf_cstr(text), JSON_REJECT_DUPLICATES, &error);
+    json_t *client = pr_tree_read(pr_buf_slice(text), JSON_REJECT_DUPLICATES, &error);
     if (client == NULL)
         pr_buf_printf(why, "line %d, column %d: this is not JSON, or a name is repeated", error.line, error.column);
     else if (flaw_of(client) != NULL)

@@ -7,6 +7,7 @@
 #include "common/base/controls/controls.h"
 #include "common/conf/member_admin.h"
 #include "common/join/admin_psk.h"
+#include "common/json/read.h"
 
 enum { DEFAULT_TIMEOUT_MS = 30000, PEEK_MS = 5000, PID_BITS = 22 };
 
@@ -98,7 +99,7 @@ int cli_api_transport_error(const struct pr_hostport *to, int rc, const char *te
 /* {"error":{"code":..,"message":..}} */
 int cli_api_report_error(const struct http_answer *r)
 {
-    json_t *o = json_loadb(r->body.ptr == NULL ? "" : r->body.ptr, r->body.len, 0, NULL);
+    json_t *o = pr_tree_read(pr_buf_slice(&r->body), 0, NULL);
     const char *message = cli_api_str(json_object_get(o, "error"), "message");
     int code = message[0] != '\0' ? cli_fail(cli_api_exit_code(r->status), "%s", message)
                                   : cli_fail(cli_api_exit_code(r->status), "the scheduler answers HTTP %u", r->status);
@@ -161,7 +162,7 @@ static int judge(const struct api *a, const struct http_answer *r)
 int cli_api_parse(const struct http_answer *r, json_t **ret)
 {
     json_error_t error;
-    *ret = json_loadb(r->body.ptr == NULL ? "" : r->body.ptr, r->body.len, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
+    *ret = pr_tree_read(pr_buf_slice(&r->body), JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
     if (json_is_object(*ret) || json_is_array(*ret))
         return CLI_OK;
     json_decref(*ret);
@@ -225,7 +226,7 @@ json_t *cli_api_peek(const struct pr_hostport *to, const struct pr_config *admin
     if (cli_http_request(to, admin, method, path, body, PEEK_MS, &r, &why) != PR_OK)
         return NULL;
     *ret_status = r.status;
-    json_t *o = json_loadb(r.body.ptr == NULL ? "" : r.body.ptr, r.body.len, 0, NULL);
+    json_t *o = pr_tree_read(pr_buf_slice(&r.body), 0, NULL);
     pr_buf_fini(&r.body);
     return o;
 }

@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
 #include "common/conf/member_admin.h"
+#include "common/json/read.h"
 #include "deploy/cli/client/api.h"
 
 enum { LEARN_MS = 2000, GLANCE_MS = 5000, PASS_ON_MS = 500 /* so that the node in between times out first */ };
@@ -67,10 +68,7 @@ void cli_question_start(struct cli_question *q, const struct api *a, const struc
     start(q, a, node, method, path, body, a->timeout_ms);
 }
 
-static json_t *json_of(const struct http_answer *r)
-{
-    return r->body.len == 0 ? NULL : json_loadb(r->body.ptr, r->body.len, 0, NULL);
-}
+static json_t *json_of(const struct http_answer *r) { return pr_tree_read(pr_buf_slice(&r->body), 0, NULL); }
 
 static bool is_from_between(const struct http_answer *r)
 {

@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/roster.h"
+#include "common/json/read.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/daemons.h"
 #include "deploy/cli/client/cluster_view.h"
@@ -343,7 +344,7 @@ static int post_change(struct api *a, const struct change *what, struct target *
                        : r.status / 100 == 2 || (unsure && is_written_down(a, what, t)) ? CLI_OK
                                                                                         : cli_api_report_error(&r);
             unsure = unsure || lost || r.status == 503;
-            json_t *answer = json_loads(pr_buf_cstr(&r.body), 0, NULL);
+            json_t *answer = pr_tree_read(pr_buf_slice(&r.body), 0, NULL);
             t->revision = cli_api_num(answer, "revision");
             json_decref(answer);
             pr_buf_fini(&r.body);

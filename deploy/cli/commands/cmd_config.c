@@ -8,6 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/conf/parse/lost.h"
+#include "common/json/read.h"
 #include "common/sys/file.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/check/inspect.h"
@@ -124,7 +125,7 @@ int cli_cmd_config_show(struct cli *c)
             flags |= PR_CONF_SHOW_JSON;
         pr_config_show(config, flags, &out);
         if (c->output == CLI_JSONL) {
-            json_t *o = json_loadb(out.ptr, out.len, 0, NULL);
+            json_t *o = pr_tree_read(pr_buf_slice(&out), 0, NULL);
             pr_buf_clear(&out);
             cli_api_dump(o, true, &out);
             json_decref(o);

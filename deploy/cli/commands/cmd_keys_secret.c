@@ -7,6 +7,7 @@
 #include "common/base/hex.h"
 #include "common/base/scan.h"
 #include "common/customers/credential.h"
+#include "common/json/read.h"
 #include "common/net/client/kubernetes.h"
 #include "common/sys/clock.h"
 #include "deploy/cli/base/commands.h"
@@ -31,7 +32,7 @@ static int call(const struct secret *s, const char *method, const char *url, jso
         cli_has(s->c, CLI_DIR) ? s->c->values[CLI_DIR] : "/var/run/secrets/kubernetes.io/serviceaccount";
     const struct pr_kubernetes_request r = {account, method, url, text, TIMEOUT_MS};
     long status = pr_kubernetes_call(&s->curl, &r, &answer, &why);
-    json_t *o = json_loads(pr_buf_cstr(&answer), 0, NULL);
+    json_t *o = pr_tree_read(pr_buf_slice(&answer), 0, NULL);
     int code = CLI_OK;
     if (status == 0)
         code = cli_fail(CLI_FAILED, "%s %s: %s", method, url, pr_buf_cstr(&why));

@@ -1,4 +1,5 @@
 /* postrider tls DOMAIN: prints what deliverer/shell/connect/tls_trial.c finds. */
+#include "common/json/read.h"
 #include "common/mail/address.h"
 #include "deliverer/shell/connect/tls_trial.h"
 #include "deploy/cli/base/commands.h"
@@ -23,7 +24,7 @@ static void on_fact(void *data, const char *what, const char *value)
     cli_table_cell(&f->table, "%s", value);
     f->in_host = strcmp(what, "host") == 0 || (f->in_host && strcmp(what, "result") != 0);
     pr_buf_json(&text, pr_slice_str(value)); /* a host's words may be no UTF-8 */
-    (void)json_array_append_new(f->facts, json_pack("{s:s, s:o}", "what", what, "value", json_loadb(text.ptr, text.len, JSON_DECODE_ANY, NULL)));
+    (void)json_array_append_new(f->facts, json_pack("{s:s, s:o}", "what", what, "value", pr_tree_read(pr_buf_slice(&text), JSON_DECODE_ANY, NULL)));
     pr_buf_fini(&text);
 }
 

@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/delivery/sender/sender.h"
 #include "common/delivery/sender/zone_update.h"
+#include "common/json/read.h"
 #include "deploy/cli/base/file.h"
 #include "deploy/cli/commands/dkim_records.h"
 
@@ -34,7 +35,7 @@ int cli_rotation_load(struct rotation *r)
     struct rotation_key a, b;
     json_int_t seen = 0, switched = 0;
     int bits = 0, published = 0, code = CLI_OK, err = cli_read_file(r->path, PROGRESS_MAX, &text, NULL);
-    json_t *o = err != 0 ? NULL : json_loads(pr_buf_cstr(&text), 0, NULL);
+    json_t *o = err != 0 ? NULL : pr_tree_read(pr_buf_slice(&text), 0, NULL);
     if (err != 0) {
         code = err == ENOENT ? CLI_NOTHING : cli_fail(CLI_FAILED, "%s: %s", r->path, strerrordesc_np(err));
     } else if (o == NULL || json_unpack(o, PROGRESS_FORM, "old", "selector", &a.selector, "key_file", &a.file, "record", &a.record, "new",

@@ -1,6 +1,7 @@
 #include "deploy/cli/customers/calls.h"
 
 #include "common/base/alloc.h"
+#include "common/json/read.h"
 #include "deploy/cli/client/request.h"
 
 enum { PAGE_MAX = 1000 };
@@ -30,7 +31,7 @@ static bool take_error(const struct http_answer *r, json_t **reterr)
 {
     if (reterr == NULL || (r->status != 400 && r->status != 404 && r->status != 409) || r->body.len == 0)
         return false;
-    json_t *whole = json_loadb(r->body.ptr, r->body.len, 0, NULL);
+    json_t *whole = pr_tree_read(pr_buf_slice(&r->body), 0, NULL);
     *reterr = json_incref(json_object_get(whole, "error"));
     json_decref(whole);
     return *reterr != NULL;

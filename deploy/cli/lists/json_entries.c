@@ -1,6 +1,7 @@
 #include "deploy/cli/lists/json_entries.h"
 
 #include "common/base/text.h"
+#include "common/json/read.h"
 #include "deploy/cli/lists/cells.h"
 #include "deploy/cli/lists/column_names.h"
 #include "deploy/cli/lists/consent.h"
@@ -21,9 +22,9 @@ bool cli_json_begins(struct pr_slice text)
 
 json_t *cli_json_take(struct pr_slice *text, json_error_t *reterr)
 {
-    json_t *v = json_loadb(text->ptr, text->len, JSON_DISABLE_EOF_CHECK, reterr);
+    json_t *v = pr_tree_read(*text, JSON_DISABLE_EOF_CHECK, reterr);
     if (v == NULL && json_error_code(reterr) == json_error_numeric_overflow) /* it matters only if it is used */
-        v = json_loadb(text->ptr, text->len, JSON_DISABLE_EOF_CHECK | JSON_DECODE_INT_AS_REAL, reterr);
+        v = pr_tree_read(*text, JSON_DISABLE_EOF_CHECK | JSON_DECODE_INT_AS_REAL, reterr);
     if (v != NULL) {
         *text = pr_slice_from(*text, (size_t)reterr->position);
         return v;

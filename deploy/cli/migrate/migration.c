@@ -8,6 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/conf/parse/value.h"
+#include "common/json/read.h"
 #include "deploy/cli/base/yaml.h"
 #include "deploy/cli/check/inspect.h"
 #include "deploy/cli/client/api.h"
@@ -34,7 +35,7 @@ json_t *cli_migration_string(const char *text)
 {
     struct pr_buf b = {0};
     pr_buf_json(&b, pr_slice_str(text));
-    json_t *string = json_loadb(b.ptr, b.len, JSON_DECODE_ANY, NULL);
+    json_t *string = pr_tree_read(pr_buf_slice(&b), JSON_DECODE_ANY, NULL);
     pr_buf_fini(&b);
     return string;
 }
@@ -219,7 +220,7 @@ static void report_json(const struct closing *k, const struct pr_conf_errors *e,
             pr_conf_message_json(&e->items[i], &check);
         pr_json(&check, J_CLOSE_ARRAY, J_CLOSE_OBJECT);
         json_object_set_new(all, "file", cli_migration_string(k->file));
-        json_object_set_new(all, "check", json_loadb(check.ptr, check.len, 0, NULL));
+        json_object_set_new(all, "check", pr_tree_read(pr_buf_slice(&check), 0, NULL));
     }
     cli_api_dump(all, k->m->cli->output == CLI_JSONL, out);
     json_decref(all);

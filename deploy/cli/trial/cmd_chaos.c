@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/json/read.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/smtp_client.h"
 #include "deploy/cli/client/cluster_view.h"
@@ -61,7 +62,7 @@ static bool look_at_one(struct chaos *x, struct pr_buf *out)
     const char *why;
     bool ready = cli_http_request(&x->api.config->admin.scheduler, x->api.config, "GET", "/api/v1/status", (struct pr_slice){NULL, 0},
                                   CONTROL_MS, &r, &why) == PR_OK;
-    json_t *o = ready ? json_loadb(r.body.ptr == NULL ? "" : r.body.ptr, r.body.len, 0, NULL) : NULL;
+    json_t *o = ready ? pr_tree_read(pr_buf_slice(&r.body), 0, NULL) : NULL;
     ready = cli_api_bool(o, "ready");
     pr_buf_str(out, "all shards by the one scheduler there is");
     json_decref(o);

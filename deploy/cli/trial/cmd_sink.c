@@ -10,6 +10,7 @@
 #include "common/base/json.h"
 #include "common/base/log.h"
 #include "common/http/http.h"
+#include "common/json/read.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/net.h"
@@ -46,7 +47,7 @@ static void answer_content(void *data, const struct pr_http_request *req, struct
 static json_t *body_of(const struct pr_http_request *req)
 {
     struct pr_slice body = pr_http_body(req);
-    return json_loadb(body.ptr == NULL ? "" : body.ptr, body.len, JSON_REJECT_DUPLICATES, NULL);
+    return pr_tree_read(body, JSON_REJECT_DUPLICATES, NULL);
 }
 
 /* A bench announces its messages: {"run", "messages"}. */
@@ -231,7 +232,7 @@ int cli_cmd_sink_list(struct cli *c)
     pr_buf_printf(&path, "/api/v1/inbox?limit=%llu", (unsigned long long)c->limit);
     int code = sink_request(c, "GET", pr_buf_cstr(&path), (struct pr_slice){NULL, 0}, &r);
     if (code == CLI_OK) {
-        json_t *o = json_loadb(r.body.ptr, r.body.len, 0, NULL);
+        json_t *o = pr_tree_read(pr_buf_slice(&r.body), 0, NULL);
         code = cli_show(c, o, NULL, print_inbox);
         json_decref(o);
         pr_buf_fini(&r.body);
@@ -278,7 +279,7 @@ int cli_cmd_sink_behave(struct cli *c)
         pr_json(&body, J_OBJECT(NULL, J_STR("manner", c->args[0])));
     int code = sink_request(c, change ? "POST" : "GET", "/api/v1/manner", pr_buf_slice(&body), &r);
     if (code == CLI_OK) {
-        json_t *o = json_loadb(r.body.ptr, r.body.len, 0, NULL);
+        json_t *o = pr_tree_read(pr_buf_slice(&r.body), 0, NULL);
         code = cli_show(c, o, cli_api_str(o, "manner"), show_manner);
         json_decref(o);
         pr_buf_fini(&r.body);

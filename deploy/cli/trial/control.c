@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/json/read.h"
 #include "deploy/cli/base/cli.h"
 
 static bool address_of(const char *path, struct sockaddr_un *ret)
@@ -90,7 +91,7 @@ static int wait_answer(int fd, uint64_t deadline_ms, json_t **ret)
         ssize_t n = recv(fd, text, sizeof text, MSG_DONTWAIT);
         if (n < 0)
             return PR_ECLOSED;
-        *ret = json_loadb(text, (size_t)n, JSON_REJECT_DUPLICATES, NULL);
+        *ret = pr_tree_read(pr_slice(text, (size_t)n), JSON_REJECT_DUPLICATES, NULL);
         return json_is_object(*ret) ? PR_OK : PR_EPARSE;
     }
 }

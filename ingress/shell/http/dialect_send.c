@@ -1,6 +1,7 @@
 /* Mail in the dialect of a hosted service: the request is translated (ingress/dialects), and then takes the way of any
  * other. Such clients have one status for all recipients, and most try only once. */
 #include "common/base/hex.h"
+#include "common/json/read.h"
 #include "common/json/tree.h"
 #include "common/sys/clock.h"
 #include "ingress/dialects/dialect.h"
@@ -80,8 +81,8 @@ static bool translate(struct sending *s, const struct pr_http_request *req, stru
         fault = pr_buf_cstr(&s->t.error);
     for (size_t i = 0; i < s->form.n; i++)
         ing_inject_note_field(s->d, s->form.fields[i].name, s->form.fields[i].value);
-    if (fault != NULL && !s->dialect->takes_form && pr_tree_count_values(body) <= REFUSED_VALUES_MAX)
-        s->d->addressed = pr_tree_parse(body);
+    if (fault != NULL && !s->dialect->takes_form)
+        s->d->addressed = pr_tree_read_limited(body, JSON_ALLOW_NUL, REFUSED_VALUES_MAX, NULL);
     if (fault != NULL)
         pr_http_error(out, 400, "invalid", "%s", fault);
     return fault == NULL;

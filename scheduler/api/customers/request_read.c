@@ -3,6 +3,7 @@
 
 #include "common/base/scan.h"
 #include "common/customers/changes.h"
+#include "common/json/read.h"
 #include "scheduler/api/customers/request.h"
 
 #define BAD(q, item, field, ...) sched_customer_refuse(&(q)->fault, CUSTOMER_BAD((item)->at, (field)), __VA_ARGS__)
@@ -236,7 +237,7 @@ static bool parse(struct customer_request *q, struct pr_slice body)
     json_error_t error;
     if (body.len == 0)
         body = PR_SLICE_LIT("{}");
-    q->json = json_loadb(body.ptr, body.len, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL | JSON_DECODE_ANY, &error);
+    q->json = pr_tree_read(body, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL | JSON_DECODE_ANY, &error);
     if (json_is_object(q->json))
         return true;
     if (q->json != NULL)

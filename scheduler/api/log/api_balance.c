@@ -6,6 +6,7 @@
 
 #include "common/base/array.h"
 #include "common/base/json.h"
+#include "common/json/read.h"
 #include "common/json/tree.h"
 #include "scheduler/storage/queue/balance_pages.h"
 #include "scheduler/api/api.h"
@@ -62,7 +63,7 @@ static uint64_t count_of(const json_t *o, const char *key) { return (uint64_t)js
 /* Adds what another node has answered. */
 static void read_answer(struct books *b, const struct http_answer *answer)
 {
-    json_t *o = json_loadb(answer->body.ptr, answer->body.len, 0, NULL), *item;
+    json_t *o = pr_tree_read(pr_buf_slice(&answer->body), 0, NULL), *item;
     size_t i;
     if (o == NULL) {
         pr_bits_add_all(&b->missing, &answer->shards);

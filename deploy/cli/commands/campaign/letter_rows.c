@@ -1,6 +1,7 @@
 /* Links that a reader's values complete, as in href="{{link}}". The letter is rendered without output, and each value
  * that follows the beginning of such a link is checked. */
 #include "common/base/scan.h"
+#include "common/json/read.h"
 #include "deploy/cli/commands/campaign/letter.h"
 #include "deploy/cli/commands/campaign/letter_faults.h"
 #include "deploy/cli/commands/campaign/links.h"
@@ -65,7 +66,7 @@ bool cli_letter_fits(const struct cli_letter *l, struct pr_slice line, struct pr
 {
     if (json_object_size(l->open_links) == 0)
         return true;
-    json_t *row = json_loadb(line.ptr, line.len, JSON_ALLOW_NUL, NULL);
+    json_t *row = pr_tree_read(line, JSON_ALLOW_NUL, NULL);
     struct reading r = {.letter = l, .fault = reterr_fault};
     const struct hb_input in = {.values = {json_object_get(row, "substitutions")},
                                 .max_bytes = SIZE_MAX,

@@ -3,6 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/parse/lost.h"
+#include "common/json/read.h"
 #include "common/mail/address.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/table.h"
@@ -26,7 +27,7 @@ void cli_doctor_find(struct doctor *d, const char *check, enum doctor_verdict v,
     pr_buf_json(&quoted, pr_buf_slice(&text)); /* a host's words may not be UTF-8 */
     (void)json_array_append_new(d->findings,
                                 json_pack("{s:s, s:s, s:o, s:s?, s:n}", "check", check, "verdict", verdicts[v], "text",
-                                          json_loadb(quoted.ptr, quoted.len, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL),
+                                          pr_tree_read(pr_buf_slice(&quoted), JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL),
                                           "advice", advice, "publish"));
     pr_buf_fini(&quoted);
     d->bad += v == DOCTOR_BAD;

@@ -3,6 +3,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "common/json/tree.h"
+#include "common/sys/file.h"
 #include "deploy/cli/check/inspect.h"
 #include "deploy/cli/commands/config_changes.h"
 #include "deploy/cli/commands/doctor/doctor.h"
@@ -42,8 +44,10 @@ static int inspect_as_daemons(struct inspection *x)
     if (x->fd < 0)
         return cli_fail(CLI_FAILED, "cannot check the configuration: %s", strerrordesc_np(errno));
     bool done = cli_inspect(x->d->cli, &what) == CLI_OK && lseek(x->fd, 0, SEEK_SET) == 0;
+    struct pr_buf text = {0};
     json_decref(x->d->findings);
-    x->d->findings = done ? json_loadfd(x->fd, JSON_ALLOW_NUL, NULL) : NULL;
+    x->d->findings = done && pr_file_read_fd(x->fd, INT32_MAX, &text) == 0 ? pr_tree_parse(pr_buf_slice(&text)) : NULL;
+    pr_buf_fini(&text);
     x->d->bad += cli_api_find(x->d->findings, "verdict", "bad") != NULL;
     (void)close(x->fd);
     return x->d->findings != NULL ? CLI_OK : cli_fail(CLI_FAILED, "cannot check the configuration");

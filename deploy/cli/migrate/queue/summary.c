@@ -1,6 +1,7 @@
 #include "deploy/cli/migrate/queue/summary.h"
 
 #include "common/base/json.h"
+#include "common/json/read.h"
 #include "deploy/cli/base/table.h"
 
 void cli_summary_leave(json_t *left, const char *name, const char *reason)
@@ -12,7 +13,7 @@ void cli_summary_leave(json_t *left, const char *name, const char *reason)
     cli_note("%s", pr_buf_cstr(&b));
     pr_buf_clear(&b);
     pr_json(&b, J_OBJECT(NULL, J_STR("name", name), J_STR("reason", reason))); /* jansson would refuse invalid UTF-8 */
-    (void)json_array_append_new(left, json_loadb(b.ptr, b.len, 0, NULL));
+    (void)json_array_append_new(left, pr_tree_read(pr_buf_slice(&b), 0, NULL));
     pr_buf_fini(&b);
 }
 
