@@ -1,9 +1,9 @@
 # The postrider command; cli/README.md describes its layers.
-pr_layer(cli_base deploy/cli/base charset client conf daemon dns join mail sys table dep_jansson)
+pr_layer(cli_base deploy/cli/base charset client conf daemon dns join mail sys table dep_jansson dep_yajl)
 pr_layer(cli_client deploy/cli/client cli_base client conf http join json scheduler_merge dep_jansson)
 pr_layer(cli_check deploy/cli/check cli_base access auth bus checks client conf mail net replies rewrite sys table)
 pr_layer(cli_init deploy/cli/init cli_base cli_check conf dkim mail sender sys)
-pr_layer(cli_sendmail deploy/cli/sendmail cli_base cli_client client conf dsn ingress_core mail mime rewrite smtp sys table wire dep_cdb dep_lmdb)
+pr_layer(cli_sendmail deploy/cli/sendmail cli_base cli_client client conf dsn ingress_core json mail mime rewrite smtp sys table wire dep_cdb dep_lmdb)
 pr_layer(cli_migrate deploy/cli/migrate cli_base json cli_client cli_check cli_sendmail auth conf dkim mail mime replies rewrite smtp sys dep_jansson
          dep_openssl dep_pcre2 dep_uv)
 pr_layer(cli_trial deploy/cli/trial cli_base json cli_client cli_init client conf dkim http ingress_core mail mime sys dep_jansson)

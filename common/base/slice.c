@@ -279,7 +279,7 @@ bool pr_slice_eq_secret(struct pr_slice a, struct pr_slice b)
 
 void pr_wipe(void *p, size_t n)
 {
-    volatile char *at = p;
-    while (n-- > 0)
-        *at++ = 0;
+    if (n > 0)
+        memset(p, 0, n);
+    __asm__ volatile("" : : "r"(p) : "memory"); /* or the compiler may drop the memset before a free */
 }

@@ -7,6 +7,8 @@
 #include "common/base/array.h"
 #include "common/base/buf.h"
 
+#define ROW_TEXT "" /* the member of a row that has its text */
+
 enum { DEPTH_MAX = 2048 }; /* jansson's limit; it frees and writes values recursively */
 
 struct builder {
@@ -16,7 +18,17 @@ struct builder {
     json_t **open; /* the objects and lists around the next value */
     size_t depth, cap;
     struct pr_buf key, number;
+
+    const struct pr_tree_rows *rows; /* or NULL */
+    const json_t *list;              /* the one that they name */
+    yajl_handle parser;
+    const char *text, *row; /* where they begin */
+    size_t skipped;         /* 1: in a member of a row that is not wanted; more: within its objects and lists */
 };
+
+static bool is_in_row(const struct builder *b) { return b->depth == 3 && b->open[1] == b->list; }
+
+static const char *position(const struct builder *b) { return b->text + yajl_get_bytes_consumed(b->parser); }
 
 /* ---- yajl's callbacks; 0 stops it ---- */
 
@@ -40,13 +52,17 @@ static int add(struct builder *b, json_t *value)
            ((b->flags & JSON_REJECT_DUPLICATES) == 0 || json_object_size(parent) > before);
 }
 
-static int on_null(void *b) { return add(b, json_null()); }
+static bool skips(const struct builder *b) { return b->skipped > 0; }
 
-static int on_boolean(void *b, int value) { return add(b, json_boolean(value)); }
+static int on_null(void *b) { return skips(b) || add(b, json_null()); }
+
+static int on_boolean(void *b, int value) { return skips(b) || add(b, json_boolean(value)); }
 
 static int on_number(void *data, const char *text, size_t len)
 {
     struct builder *b = data;
+    if (skips(b))
+        return 1;
     uint64_t negative = text[0] == '-', size = 0;
     int rc = pr_parse_u64(pr_slice_from(pr_slice(text, len), negative), INT64_MAX + negative, &size);
     if (rc != PR_EPARSE && (b->flags & JSON_DECODE_INT_AS_REAL) == 0)
@@ -60,13 +76,27 @@ static int on_number(void *data, const char *text, size_t len)
 static int on_string(void *data, const unsigned char *text, size_t len)
 {
     struct builder *b = data;
+    if (skips(b))
+        return 1;
     return ((b->flags & JSON_ALLOW_NUL) != 0 || memchr(text, '\0', len) == NULL) &&
            add(b, json_stringn_nocheck((const char *)text, len));
+}
+
+static bool is_wanted(const struct pr_tree_rows *rows, struct pr_slice key)
+{
+    for (const char *const *name = rows->members; name != NULL && *name != NULL && key.len > 0; name++)
+        if ((*name)[0] == key.ptr[0] && pr_slice_eq_str(key, *name))
+            return true;
+    return false;
 }
 
 static int on_key(void *data, const unsigned char *text, size_t len)
 {
     struct builder *b = data;
+    if (b->skipped <= 1 && is_in_row(b))
+        b->skipped = !is_wanted(b->rows, pr_slice((const char *)text, len));
+    if (skips(b))
+        return 1;
     pr_buf_clear(&b->key);
     pr_buf_append(&b->key, text, len);
     return memchr(text, '\0', len) == NULL;
@@ -81,13 +111,40 @@ static int enter(struct builder *b, json_t *value)
     return 1;
 }
 
-static int on_object(void *b) { return enter(b, json_object()); }
+static int skip_into(struct builder *b) { return ++b->skipped + b->depth <= DEPTH_MAX; }
 
-static int on_list(void *b) { return enter(b, json_array()); }
+static int on_object(void *data)
+{
+    struct builder *b = data;
+    if (skips(b))
+        return skip_into(b);
+    if (b->depth == 2 && b->open[1] == b->list)
+        b->row = position(b) - 1;
+    return enter(b, json_object());
+}
+
+static int on_list(void *data)
+{
+    struct builder *b = data;
+    if (skips(b))
+        return skip_into(b);
+    json_t *list = json_array();
+    if (b->rows != NULL && b->depth == 1 && pr_slice_eq_str(pr_buf_slice(&b->key), b->rows->list))
+        b->list = list;
+    return enter(b, list);
+}
 
 static int on_end(void *data)
 {
     struct builder *b = data;
+    if (b->skipped > 1) {
+        b->skipped--;
+        return 1;
+    }
+    if (is_in_row(b) && json_is_object(b->open[2]))
+        (void)json_object_set_new_nocheck(b->open[2], ROW_TEXT,
+                                          json_stringn_nocheck(b->row, (size_t)(position(b) - b->row)));
+    b->skipped = 0;
     b->depth--;
     return 1;
 }
@@ -134,7 +191,8 @@ static size_t parse(struct builder *b, struct pr_slice text)
                                              .yajl_end_map = on_end,
                                              .yajl_start_array = on_list,
                                              .yajl_end_array = on_end};
-    yajl_handle parser = yajl_alloc(&callbacks, NULL, b);
+    yajl_handle parser = b->parser = yajl_alloc(&callbacks, NULL, b);
+    b->text = text.ptr;
     (void)yajl_config(parser, yajl_dont_validate_strings, 1);
     (void)yajl_config(parser, yajl_allow_trailing_garbage, 1); /* its own test overlooks a string without an end */
     bool ok = yajl_parse(parser, (const unsigned char *)text.ptr, text.len) == yajl_status_ok;
@@ -155,9 +213,10 @@ static void explain(struct pr_slice text, size_t flags, json_error_t *reterr)
     json_decref(value);
 }
 
-json_t *pr_tree_read_limited(struct pr_slice text, size_t flags, size_t values_max, json_error_t *reterr)
+static json_t *read_text(struct pr_slice text, size_t flags, size_t values_max, const struct pr_tree_rows *rows,
+                         json_error_t *reterr)
 {
-    struct builder b = {.flags = flags, .values_left = values_max};
+    struct builder b = {.flags = flags, .values_left = values_max, .rows = rows};
     size_t len = text.len == 0 ? 0 : parse(&b, text);
     pr_free(b.open);
     pr_buf_fini(&b.key);
@@ -181,7 +240,23 @@ json_t *pr_tree_read_limited(struct pr_slice text, size_t flags, size_t values_m
 
 json_t *pr_tree_read(struct pr_slice text, size_t flags, json_error_t *reterr)
 {
-    return pr_tree_read_limited(text, flags, SIZE_MAX, reterr);
+    return read_text(text, flags, SIZE_MAX, NULL, reterr);
+}
+
+json_t *pr_tree_read_limited(struct pr_slice text, size_t flags, size_t values_max, json_error_t *reterr)
+{
+    return read_text(text, flags, values_max, NULL, reterr);
+}
+
+json_t *pr_tree_read_rows(struct pr_slice text, const struct pr_tree_rows *rows)
+{
+    return read_text(text, JSON_ALLOW_NUL, SIZE_MAX, rows, NULL);
+}
+
+struct pr_slice pr_tree_row_text(const json_t *row)
+{
+    const json_t *text = json_object_get(row, ROW_TEXT);
+    return pr_slice(json_string_value(text), json_string_length(text));
 }
 
 bool pr_tree_too_many(const json_error_t *error) { return json_error_code(error) == json_error_out_of_memory; }

@@ -16,4 +16,15 @@ json_t *pr_tree_read_limited(struct pr_slice text, size_t flags, size_t values_m
 /* After a failure: did the text have more than values_max values? */
 bool pr_tree_too_many(const json_error_t *error);
 
+/* A long list of objects, of which the reader needs few members, or only passes them on. */
+struct pr_tree_rows {
+    const char *list;           /* a member of the outermost object */
+    const char *const *members; /* those that each row gets, until NULL; may be NULL */
+};
+#define PR_TREE_MEMBERS(...) ((const char *const[]){__VA_ARGS__, NULL})
+/* As pr_tree_parse, which it is if rows is NULL. */
+json_t *pr_tree_read_rows(struct pr_slice text, const struct pr_tree_rows *rows);
+/* The whole row as it was written; empty for any other value. */
+struct pr_slice pr_tree_row_text(const json_t *row);
+
 #endif

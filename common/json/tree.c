@@ -35,7 +35,12 @@ static int by_index(const void *a, const void *b, void *data)
 
 void pr_tree_sort(json_t *list, int (*compare)(const json_t *a, const json_t *b, const char *by), const char *by)
 {
-    size_t n = json_array_size(list), *order = pr_calloc(n + 1, sizeof *order);
+    size_t n = json_array_size(list), sorted = 1;
+    while (sorted < n && compare(json_array_get(list, sorted - 1), json_array_get(list, sorted), by) <= 0)
+        sorted++;
+    if (sorted >= n)
+        return;
+    size_t *order = pr_calloc(n, sizeof *order);
     json_t *before = json_copy(list);
     for (size_t i = 0; i < n; i++)
         order[i] = i;

@@ -8,8 +8,8 @@ bool pr_is_control(uint32_t code)
 
 void pr_controls_replace(struct pr_slice s, enum pr_controls_form form, struct pr_buf *out)
 {
-    size_t copied = 0;
-    for (size_t i = 0, n; i < s.len; i += n) {
+    size_t copied = 0, plain = form != PR_CONTROLS_VALUE && pr_is_ascii(s) ? s.len : 0;
+    for (size_t i = plain, n; i < s.len; i += n) {
         /* An octet that is not UTF-8 counts as Latin-1, where 0x80 to 0x9f are controls too. */
         uint32_t code = (unsigned char)s.ptr[i];
         n = code < 0x80 ? 0 : pr_utf8_first(pr_slice_from(s, i), &code);

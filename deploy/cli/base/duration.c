@@ -73,7 +73,10 @@ void cli_format_size(uint64_t bytes, struct pr_buf *out)
 void cli_format_time(uint64_t wall_ms, struct pr_buf *out)
 {
     struct pr_civil t = pr_civil_utc((pr_wall){wall_ms});
-    pr_buf_printf(out, "%04d-%02d-%02d %02d:%02d:%02d", t.year, t.month, t.day, t.hour, t.minute, t.second);
+    const int parts[] = {t.month, t.day, t.hour, t.minute, t.second};
+    pr_buf_u64(out, (uint64_t)t.year);
+    for (size_t i = 0; i < PR_ARRAY_LEN(parts); i++) /* printf is too slow for lists of millions */
+        pr_buf_append(out, (char[]){"-- ::"[i], (char)('0' + parts[i] / 10), (char)('0' + parts[i] % 10)}, 3);
 }
 
 struct cli_short cli_short_of(void (*format)(uint64_t, struct pr_buf *), uint64_t value)

@@ -1,6 +1,6 @@
 #include "deploy/cli/base/table.h"
 
-#include "common/base/array.h"
+#include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/controls/controls.h"
 #include "common/base/json.h"
@@ -18,35 +18,33 @@ void cli_table_init(struct cli_table *t, const char *const *headers, bool with_h
 
 void cli_table_fini(struct cli_table *t)
 {
-    for (size_t i = 0; i < t->n_cells; i++)
-        pr_free(t->cells[i]);
-    pr_free(t->cells);
+    pr_buf_fini(&t->cells);
     *t = (struct cli_table){0};
 }
 
 void cli_clean(struct pr_slice s, struct pr_buf *out) { pr_controls_replace(s, PR_CONTROLS_VALUE, out); }
 
-static void add(struct cli_table *t, char *cell)
+void cli_table_text(struct cli_table *t, struct pr_slice text)
 {
-    PR_ARRAY_GROW(t->cells, t->n_cells, t->cap, 256);
-    t->cells[t->n_cells++] = cell;
+    cli_clean(text, &t->cells);
+    pr_buf_char(&t->cells, '\0');
+    t->n_cells++;
 }
 
 void cli_table_row(struct cli_table *t)
 {
     while (t->n_cells % t->n_columns != 0)
-        add(t, pr_strdup(""));
+        cli_table_text(t, PR_SLICE_LIT(""));
 }
 
 void cli_table_cell(struct cli_table *t, const char *fmt, ...)
 {
-    struct pr_buf raw = {0}, clean = {0};
+    struct pr_buf raw = {0};
     va_list ap;
     va_start(ap, fmt);
     pr_buf_vprintf(&raw, fmt, ap);
     va_end(ap);
-    cli_clean(pr_buf_slice(&raw), &clean);
-    add(t, pr_buf_steal(&clean, NULL));
+    cli_table_text(t, pr_buf_slice(&raw));
     pr_buf_fini(&raw);
 }
 
@@ -131,13 +129,20 @@ void cli_table_print(const struct cli_table *t, struct pr_buf *out)
         head[i] = t->headers[i] + (t->headers[i][0] == '>');
         widths[i] = t->with_headers ? width_of(head[i]) : 0;
     }
-    for (size_t i = 0; i < t->n_cells; i++)
-        widths[i % t->n_columns] = PR_MAX(widths[i % t->n_columns], width_of(t->cells[i]));
+    const char *cell = t->cells.ptr, *row[CLI_COLUMNS_MAX];
+    for (size_t i = 0; i < t->n_cells; i++, cell += strlen(cell) + 1) {
+        size_t width = width_of(cell);
+        widths[i % t->n_columns] = PR_MAX(widths[i % t->n_columns], width);
+    }
     fit(t, widths);
     if (t->with_headers)
         print_row(t, head, widths, out);
-    for (size_t i = 0; i + t->n_columns <= t->n_cells; i += t->n_columns)
-        print_row(t, (const char *const *)t->cells + i, widths, out);
+    cell = t->cells.ptr;
+    for (size_t i = 0; i < t->n_cells; i++, cell += strlen(cell) + 1) {
+        row[i % t->n_columns] = cell;
+        if ((i + 1) % t->n_columns == 0)
+            print_row(t, row, widths, out);
+    }
     cli_widths_end(begun);
 }
 

@@ -13,8 +13,8 @@ struct cli_table {
     const char *const *headers; /* ends with NULL; a header that begins with > makes a right-aligned column */
     size_t n_columns;
     bool with_headers;
-    char **cells; /* row after row */
-    size_t n_cells, cap;
+    struct pr_buf cells; /* row after row, each with a NUL */
+    size_t n_cells;
     size_t fits; /* columns of the terminal: longer texts take several lines; 0: each row is one line of any length */
 };
 
@@ -24,6 +24,7 @@ void cli_table_fini(struct cli_table *t);
 void cli_table_row(struct cli_table *t);
 /* Adds a cell. Control bytes become '?', because text from peers could otherwise control the terminal. */
 void cli_table_cell(struct cli_table *t, const char *fmt, ...) PR_PRINTF(2, 3);
+void cli_table_text(struct cli_table *t, struct pr_slice text);
 void cli_table_print(const struct cli_table *t, struct pr_buf *out);
 /* Prints it and frees it. */
 static inline void cli_table_end(struct cli_table *t, struct pr_buf *out)

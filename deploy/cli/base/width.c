@@ -21,7 +21,9 @@ void cli_widths_end(locale_t begun)
 struct pr_slice cli_width_head(struct pr_slice text, size_t columns, size_t *ret_width)
 {
     size_t at = 0;
-    *ret_width = 0;
+    while (at < text.len && at < columns && text.ptr[at] >= ' ' && text.ptr[at] < 0x7f)
+        at++;
+    *ret_width = at;
     while (at < text.len) {
         uint32_t code = '?';
         size_t bytes = pr_utf8_first(pr_slice_from(text, at), &code);

@@ -2,14 +2,13 @@
 
 #include "deploy/cli/client/request.h"
 
-enum { PAGE = 500 };
-
 int cli_listing_fetch(struct api *a, const char *query, uint64_t want, struct listing *l, json_t **ret)
 {
     struct pr_buf path = {0};
     pr_buf_printf(&path, "/api/v2/messages?limit=%llu%s", (unsigned long long)want, query);
     cli_http_parameter("cursor", l->more ? pr_buf_cstr(&l->cursor) : NULL, &path);
-    int code = cli_api_one(a, "GET", pr_buf_cstr(&path), NULL, ret);
+    const struct pr_tree_rows rows = {"messages", l->members};
+    int code = cli_api_rows(a, pr_buf_cstr(&path), l->members == NULL ? NULL : &rows, ret);
     l->total = l->more ? l->total : cli_api_num(*ret, "total");
     pr_buf_clear(&l->cursor);
     pr_buf_str(&l->cursor, cli_api_str(*ret, "next"));
@@ -18,13 +17,14 @@ int cli_listing_fetch(struct api *a, const char *query, uint64_t want, struct li
     return code;
 }
 
-int cli_listing_each(struct api *a, const char *query, int (*each)(void *data, const json_t *message), void *data)
+int cli_listing_each(struct api *a, const char *query, const char *const *members,
+                     int (*each)(void *data, const json_t *message), void *data)
 {
-    struct listing l = {0};
+    struct listing l = {.members = members};
     int code;
     do {
         json_t *page = NULL;
-        code = cli_listing_fetch(a, query, PAGE, &l, &page);
+        code = cli_listing_fetch(a, query, CLI_LISTING_PAGE, &l, &page);
         const json_t *messages = json_object_get(page, "messages");
         for (size_t i = 0; i < json_array_size(messages) && code == CLI_OK; i++)
             code = each(data, json_array_get(messages, i));

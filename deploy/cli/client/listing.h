@@ -4,8 +4,11 @@
 
 #include "deploy/cli/client/api.h"
 
+enum { CLI_LISTING_PAGE = 1000 };
+
 /* The position of a listing. Initialise with zeros. */
 struct listing {
+    const char *const *members; /* of each message that are read, as in pr_tree_rows; NULL: all, without the text */
     struct pr_buf cursor; /* the caller frees it */
     uint64_t shown, total;
     bool more;
@@ -15,7 +18,7 @@ struct listing {
 int cli_listing_fetch(struct api *a, const char *query, uint64_t want, struct listing *l, json_t **ret);
 
 /* Calls `each` for every message, as long as it returns CLI_OK. Returns an exit code. */
-int cli_listing_each(struct api *a, const char *query, int (*each)(void *data, const json_t *message), void *data);
+int cli_listing_each(struct api *a, const char *query, const char *const *members, int (*each)(void *data, const json_t *message), void *data);
 
 /* The last line of mailq. */
 void cli_listing_totals(uint64_t messages, uint64_t bytes, bool whole, struct pr_buf *out);

@@ -1,6 +1,8 @@
 #include "deploy/cli/client/output.h"
 
 #include "common/base/alloc.h"
+#include "common/base/controls/controls.h"
+#include "common/json/read.h"
 #include "deploy/cli/base/duration.h"
 
 int cli_show(const struct cli *c, const json_t *o, const char *name, cli_print_fn *print)
@@ -24,6 +26,38 @@ void cli_dump_rows(const struct cli *c, const json_t *rows, const char *name_mem
             cli_api_dump(json_array_get(rows, i), true, out);
         else if (c->output == CLI_NAME)
             pr_buf_printf(out, "%s\n", cli_api_str(json_array_get(rows, i), name_member));
+}
+
+void cli_dump_row_text(const json_t *row, struct pr_buf *out)
+{
+    pr_controls_replace(pr_tree_row_text(row), PR_CONTROLS_JSON, out);
+    pr_buf_char(out, '\n');
+}
+
+void cli_dump_list_row(const char *name, uint64_t n, const json_t *row, struct pr_buf *out)
+{
+    struct pr_buf text = {0};
+    if (n == 0)
+        pr_buf_printf(out, "{\n  \"%s\": [", name);
+    else
+        pr_buf_char(out, ',');
+    cli_api_dump(row, false, &text);
+    for (struct pr_slice rest = pr_buf_slice(&text); rest.len > 0;) {
+        pr_buf_str(out, "\n    ");
+        pr_buf_add(out, pr_slice_cut(rest, '\n', &rest));
+    }
+    pr_buf_fini(&text);
+}
+
+void cli_dump_list_end(const char *name, uint64_t n, const json_t *rest, struct pr_buf *out)
+{
+    if (n == 0)
+        pr_buf_printf(out, "{\n  \"%s\": []", name);
+    else
+        pr_buf_str(out, "\n  ]");
+    size_t brace = out->len;
+    cli_api_dump(rest, false, out);
+    out->ptr[brace] = ',';
 }
 
 void cli_field(const char *label, const char *text, struct pr_buf *out)
@@ -79,13 +113,14 @@ void cli_columns_init(struct cli_columns *t, const struct cli *c, const struct c
 
 void cli_columns_add(struct cli_columns *t, const json_t *row)
 {
+    struct pr_buf text = {0};
     for (size_t i = 0; i < t->table.n_columns; i++) {
         const struct cli_column *column = t->shown[i];
-        struct pr_buf text = {0};
+        pr_buf_clear(&text);
         column->cell(column->member == NULL ? row : json_object_get(row, column->member), &text);
-        cli_table_cell(&t->table, "%s", pr_buf_cstr(&text));
-        pr_buf_fini(&text);
+        cli_table_text(&t->table, pr_buf_slice(&text));
     }
+    pr_buf_fini(&text);
 }
 
 void cli_columns_print(const struct cli *c, const struct cli_column *columns, const json_t *rows, struct pr_buf *out)

@@ -10,6 +10,12 @@ typedef void cli_print_fn(const struct cli *c, const json_t *o, struct pr_buf *o
 int cli_show(const struct cli *c, const json_t *o, const char *name, cli_print_fn *print);
 /* Appends a list for -o json, jsonl or name. */
 void cli_dump_rows(const struct cli *c, const json_t *rows, const char *name_member, struct pr_buf *out);
+/* Appends a row from cli_api_rows as a line of JSON. */
+void cli_dump_row_text(const json_t *row, struct pr_buf *out);
+/* These two write what cli_api_dump would for an object that begins with a long list, without keeping the list.
+ * n: the rows so far. rest: the other members, at least one. */
+void cli_dump_list_row(const char *name, uint64_t n, const json_t *row, struct pr_buf *out);
+void cli_dump_list_end(const char *name, uint64_t n, const json_t *rest, struct pr_buf *out);
 /* Appends a line with the label and the text, unless that is empty. */
 void cli_field(const char *label, const char *text, struct pr_buf *out);
 /* Appends an array of strings, or `none`. */

@@ -12,6 +12,7 @@ enum weight { UNTOUCHED, UNAVAILABLE, REFUSED, BEHIND, ANSWERED };
 
 struct request {
     const char *method, *path, *body;
+    const struct pr_tree_rows *rows; /* of the answer; or NULL */
 };
 
 struct outcome {
@@ -54,7 +55,7 @@ static void ask(struct api *a, size_t node, const struct request *r, struct outc
     cli_question_start(&ret->q, a, &ret->node, r->method, r->path, pr_slice_str(r->body));
     (void)cli_question_wait(&ret->q, &(const struct api){.quiet = true});
     if (pr_slice_starts(pr_slice_str(ret->q.pending.answer.type), PR_SLICE_LIT("application/json")))
-        ret->json = pr_tree_parse(pr_buf_slice(&ret->q.pending.answer.body));
+        ret->json = pr_tree_read_rows(pr_buf_slice(&ret->q.pending.answer.body), r->rows);
     ret->weight = weight_of(ret);
 }
 
@@ -191,8 +192,17 @@ static int send_request(struct api *a, const struct request *r, struct outcome *
 static int send_json(struct api *a, const char *method, const char *path, const json_t *body, struct outcome *o)
 {
     char *text = body == NULL ? NULL : json_dumps(body, JSON_COMPACT);
-    int code = send_request(a, &(struct request){method, path, text}, o);
+    int code = send_request(a, &(struct request){method, path, text, NULL}, o);
     pr_free(text);
+    return code;
+}
+
+static int take_json(int code, struct outcome *o, json_t **ret)
+{
+    *ret = code == CLI_OK ? json_incref(o->json) : NULL;
+    if (code == CLI_OK && *ret == NULL)
+        code = cli_api_parse(&o->q.pending.answer, ret);
+    outcome_fini(o);
     return code;
 }
 
@@ -206,17 +216,20 @@ int cli_api_one(struct api *a, const char *method, const char *path, json_t *bod
         outcome_fini(&o);
         code = send_json(a, method, path, body, &o);
     }
-    *ret = code == CLI_OK ? json_incref(o.json) : NULL;
-    if (code == CLI_OK && *ret == NULL)
-        code = cli_api_parse(&o.q.pending.answer, ret);
-    outcome_fini(&o);
-    return code;
+    return take_json(code, &o, ret);
+}
+
+int cli_api_rows(struct api *a, const char *path, const struct pr_tree_rows *rows, json_t **ret)
+{
+    struct outcome o;
+    int code = send_request(a, &(struct request){"GET", path, NULL, rows}, &o);
+    return take_json(code, &o, ret);
 }
 
 int cli_api_fetch(struct api *a, const char *path, struct pr_buf *ret_body)
 {
     struct outcome o;
-    int code = send_request(a, &(struct request){"GET", path, NULL}, &o);
+    int code = send_request(a, &(struct request){"GET", path, NULL, NULL}, &o);
     if (code == CLI_OK) {
         *ret_body = o.q.pending.answer.body;
         o.q.pending.answer.body = (struct pr_buf){0};
@@ -248,7 +261,7 @@ int cli_api_pages(struct api *a, const char *path, const char *rows, size_t most
 struct cli_node cli_api_choose(struct api *a, const char *path)
 {
     struct outcome o;
-    ask_in_turn(a, &(struct request){"GET", path, NULL}, &o);
+    ask_in_turn(a, &(struct request){"GET", path, NULL, NULL}, &o);
     outcome_fini(&o);
     return o.node;
 }

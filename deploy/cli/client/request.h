@@ -6,10 +6,13 @@
 #ifndef PR_DEPLOY_CLI_CLIENT_REQUEST_H
 #define PR_DEPLOY_CLI_CLIENT_REQUEST_H
 
+#include "common/json/read.h"
 #include "deploy/cli/client/api.h"
 
 /* The path is one of version 2. Prefers an answer that is not `behind`. A change is never sent twice. */
 int cli_api_one(struct api *a, const char *method, const char *path, json_t *body, json_t **ret);
+/* A GET of a page of a long list. rows: as for pr_tree_read_rows. */
+int cli_api_rows(struct api *a, const char *path, const struct pr_tree_rows *rows, json_t **ret);
 /* A GET whose body is returned as received. */
 int cli_api_fetch(struct api *a, const char *path, struct pr_buf *ret_body);
 /* Follows `next` until the list `rows` has so many. The path has a query. */

@@ -3,6 +3,7 @@
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/table.h"
+#include "deploy/cli/client/output.h"
 #include "deploy/cli/client/request.h"
 #include "deploy/cli/client/log_search.h"
 
@@ -11,7 +12,7 @@ enum { PAGE = 2000, PAGE_BACKWARDS = 1000, LOOK_EVERY_MS = 300 };
 struct walk {
     const struct cli *c;
     struct api api;
-    bool backwards;
+    bool backwards, one_document; /* -o json without --follow */
     struct pr_buf filter;
     struct pr_buf place; /* the word of the query that says where to go on */
     char *position;      /* owned; NULL before the first answer */
@@ -37,14 +38,16 @@ static void print_line(const struct cli *c, const json_t *e, struct pr_buf *out)
     pr_buf_char(out, '\n');
 }
 
-static void print_event(const struct cli *c, const json_t *e, struct pr_buf *out)
+static void print_event(const struct walk *w, const json_t *e, struct pr_buf *out)
 {
-    if (c->output == CLI_TABLE)
-        print_line(c, e, out);
-    else if (c->output == CLI_NAME)
+    if (w->one_document)
+        cli_dump_list_row("events", w->shown, e, out);
+    else if (w->c->output == CLI_TABLE)
+        print_line(w->c, e, out);
+    else if (w->c->output == CLI_NAME)
         pr_buf_printf(out, "%s\n", cli_api_str(e, "id"));
     else
-        cli_api_dump(e, true, out);
+        cli_dump_row_text(e, out);
 }
 
 /* Says it when it changes. */
@@ -56,8 +59,7 @@ static void note_missing(struct walk *w, json_t *missing)
     w->missing = json_incref(missing);
 }
 
-/* -o json is one document, so its events are gathered in `all`. */
-static int turn_page(struct walk *w, json_t *all)
+static int turn_page(struct walk *w)
 {
     const struct cli *c = w->c;
     struct pr_buf path = {0}, out = {0};
@@ -66,12 +68,10 @@ static int turn_page(struct walk *w, json_t *all)
     uint64_t page = w->backwards ? PAGE_BACKWARDS : PAGE;
     pr_buf_printf(&path, "/api/v2/log%s?limit=%llu%s%s", w->backwards ? "/search" : "",
                   (unsigned long long)(c->limit == 0 ? page : PR_MIN(c->limit - w->shown, page)), pr_buf_cstr(&w->place), pr_buf_cstr(&w->filter));
-    int code = cli_api_one(&w->api, "GET", pr_buf_cstr(&path), NULL, &o);
+    const struct pr_tree_rows rows = {"events", c->output == CLI_NAME ? PR_TREE_MEMBERS("id") : NULL};
+    int code = cli_api_rows(&w->api, pr_buf_cstr(&path), w->one_document || c->output == CLI_TABLE ? NULL : &rows, &o);
     json_array_foreach(json_object_get(o, "events"), i, e) {
-        if (all != NULL)
-            (void)json_array_append(all, e);
-        else
-            print_event(c, e, &out);
+        print_event(w, e, &out);
         w->shown++;
     }
     if (code == CLI_OK) {
@@ -118,16 +118,16 @@ static int first_place(struct walk *w)
     return CLI_OK;
 }
 
-static int print_all(const struct walk *w, json_t *all)
+static int print_end(const struct walk *w)
 {
     struct pr_buf out = {0};
-    json_t *o = json_pack("{s:O,s:s,s:b,s:I}", "events", all, "position", w->position, "more", w->more, "missed", (json_int_t)w->missed);
+    json_t *o = json_pack("{s:s,s:b,s:I}", "position", w->position, "more", w->more, "missed", (json_int_t)w->missed);
     (void)json_object_set(o, "missing_shards", w->missing);
     pr_tree_put(o, "behind", json_boolean(w->behind));
     pr_tree_put(o, "aged", json_boolean(w->aged_ms != 0));
     if (w->aged_ms != 0)
         pr_tree_put(o, "whole_ms", json_integer((json_int_t)w->aged_ms));
-    cli_api_dump(o, false, &out);
+    cli_dump_list_end("events", w->shown, o, &out);
     int code = cli_print(&out);
     json_decref(o);
     return code;
@@ -153,7 +153,7 @@ int cli_cmd_events_list(struct cli *c)
     struct walk w = {.c = c, .backwards = cli_has(c, CLI_NEWEST_FIRST), .more = true};
     bool follows = cli_has(c, CLI_FOLLOW);
     uint64_t until = c->timeout_ms == 0 || !follows ? UINT64_MAX : cli_now_ms() + c->timeout_ms;
-    json_t *all = c->output == CLI_JSON && !follows ? json_array() : NULL;
+    w.one_document = c->output == CLI_JSON && !follows;
     if (follows && !cli_has(c, CLI_LIMIT))
         c->limit = 0;
     int code = cli_log_filter(c, &w.filter);
@@ -165,16 +165,15 @@ int cli_cmd_events_list(struct cli *c)
     while (code == CLI_OK && (w.more || follows) && (c->limit == 0 || w.shown < c->limit) && cli_now_ms() < until) {
         if (!w.more)
             cli_sleep_ms(LOOK_EVERY_MS);
-        code = turn_page(&w, all);
+        code = turn_page(&w);
     }
-    if (code == CLI_OK && all != NULL)
-        code = print_all(&w, all);
+    if (code == CLI_OK && w.one_document)
+        code = print_end(&w);
     else if (w.position != NULL && w.position[0] != '\0' && (w.more || w.missing != NULL || code != CLI_OK))
         cli_note("to go on: --position %s", w.position);
     if (code == CLI_OK)
         code = judge(&w);
     json_decref(w.missing);
-    json_decref(all);
     pr_free(w.position);
     pr_buf_fini(&w.filter);
     pr_buf_fini(&w.place);

@@ -13,7 +13,7 @@
 #include "deploy/cli/client/unknown.h"
 #include "deploy/cli/commands/override.h"
 
-enum { PAGE = 500, SHAPE_TOP = 20, SHAPE_TOP_MAX = 100000 };
+enum { SHAPE_TOP = 20, SHAPE_TOP_MAX = 100000 };
 
 /* "in 4m10s", "now", "" */
 static void due_cell(const json_t *m, struct pr_buf *out)
@@ -73,28 +73,36 @@ static void say_how_many(const struct listing *l, const char *query, const json_
                       (unsigned long long)l->total, (unsigned long long)(l->total - l->shown));
 }
 
-/* Fetches pages up to the limit. JSON lines are printed page by page, because a queue may hold millions of messages. */
+static void show_message(const struct cli *c, const json_t *m, uint64_t n, struct cli_columns *t, struct pr_buf *out)
+{
+    if (c->output == CLI_TABLE)
+        cli_columns_add(t, m);
+    else if (c->output == CLI_JSON)
+        cli_dump_list_row("messages", n, m, out);
+    else if (c->output == CLI_JSONL)
+        cli_dump_row_text(m, out);
+    else
+        pr_buf_printf(out, "%s\n", cli_api_str(m, "id"));
+}
+
+/* Fetches pages up to the limit. All but a table is printed page by page, because a queue may hold millions of messages. */
 static int list_messages(const struct cli *c, struct api *a, const char *query)
 {
+    static const char *const of_table[] = {"id", "state", "arrival_ms", "size", "attempts", "due_ms", "expiry_ms", "tenant", "client_address",
+                                           "sender", "recipients", NULL}, *const only_id[] = {"id", NULL};
     struct cli_columns t;
-    struct listing l = {0};
+    struct listing l = {.members = c->output == CLI_TABLE ? of_table : c->output == CLI_JSON ? NULL : only_id};
     struct pr_buf out = {0};
-    json_t *all = json_array(), *answer = json_pack("{s:o}", "messages", all);
+    json_t *answer = json_object();
     int code = CLI_OK;
     cli_columns_init(&t, c, columns);
     do {
-        json_t *page = NULL;
-        uint64_t want = c->limit == 0 ? PAGE : PR_MIN(c->limit - l.shown, (uint64_t)PAGE);
+        json_t *page = NULL, *m;
+        size_t i;
+        uint64_t want = c->limit == 0 ? CLI_LISTING_PAGE : PR_MIN(c->limit - l.shown, (uint64_t)CLI_LISTING_PAGE);
         code = cli_listing_fetch(a, query, want, &l, &page);
-        json_t *messages = json_object_get(page, "messages");
-        if (c->output == CLI_TABLE)
-            for (size_t i = 0; i < json_array_size(messages); i++)
-                cli_columns_add(&t, json_array_get(messages, i));
-        else if (c->output == CLI_JSON)
-            (void)json_array_extend(all, messages);
-        else
-            cli_dump_rows(c, messages, "id", &out);
-        l.shown += json_array_size(messages);
+        json_array_foreach(json_object_get(page, "messages"), i, m)
+            show_message(c, m, l.shown++, &t, &out);
         cli_add_missing_shards(answer, page);
         json_decref(page);
         if (code == CLI_OK && c->output != CLI_TABLE)
@@ -102,7 +110,7 @@ static int list_messages(const struct cli *c, struct api *a, const char *query)
     } while (code == CLI_OK && l.more && (c->limit == 0 || l.shown < c->limit));
     if (code == CLI_OK && c->output == CLI_JSON) {
         pr_tree_put(answer, "total", json_integer((json_int_t)l.total));
-        cli_api_dump(answer, false, &out);
+        cli_dump_list_end("messages", l.shown, answer, &out);
     } else if (code == CLI_OK && c->output == CLI_TABLE && l.shown > 0) {
         cli_table_print(&t.table, &out);
     }

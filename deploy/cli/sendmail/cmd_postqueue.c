@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "deploy/cli/base/maildrop.h"
 #include "deploy/cli/base/table.h"
 #include "deploy/cli/client/request.h"
@@ -13,7 +14,7 @@
 #include "deploy/cli/sendmail/sendmail.h"
 #include "deploy/cli/sendmail/showq.h"
 
-enum { PAGE = 500, TIMEOUT_MS = 60000, DROPS_MAX = 10000 };
+enum { TIMEOUT_MS = 60000, DROPS_MAX = 10000 };
 static const char program[] = "postqueue";
 
 static int exit_of(int code)
@@ -97,46 +98,38 @@ static void add_text(struct report *r, const json_t *m)
 
 /* ---- as JSON ---- */
 
+/* The recipients follow. */
+static void open_json(struct report *r, const char *queue, const char *id, uint64_t arrival_ms, uint64_t size, struct pr_slice sender)
+{
+    pr_json(&r->out, J_OPEN_OBJECT(NULL), J_STR("queue_name", queue), J_STR("queue_id", id), J_UINT("arrival_time", arrival_ms / 1000),
+            J_UINT("message_size", size), J_BOOL("forced_expire", false), J_SLICE("sender", sender.len > 0 ? sender : pr_slice_str(sender_of(""))),
+            J_OPEN_ARRAY("recipients"));
+}
+
 static void add_json(struct report *r, const json_t *m)
 {
     static const struct {
         const char *state, *queue;
     } queues[] = {{"inflight", "active"}, {"ready", "active"}, {"scheduled", "deferred"}, {"held", "hold"}};
     const char *queue = "incoming";
-    json_t *rcpts = json_array(), *to;
+    json_t *to;
     size_t i;
     for (i = 0; i < PR_ARRAY_LEN(queues); i++)
         if (strcmp(cli_api_str(m, "state"), queues[i].state) == 0)
             queue = queues[i].queue;
-    json_array_foreach(json_object_get(m, "recipients"), i, to) {
-        json_t *one = json_pack("{s:s}", "address", cli_api_str(to, "address"));
-        if (cli_api_str(to, "diagnostic")[0] != '\0')
-            (void)json_object_set_new(one, "delay_reason", json_string(cli_api_str(to, "diagnostic")));
-        (void)json_array_append_new(rcpts, one);
-    }
-    json_t *o = json_pack("{s:s, s:s, s:I, s:I, s:b, s:s, s:o}", "queue_name", queue, "queue_id", cli_api_str(m, "id"),
-                          "arrival_time", (json_int_t)(cli_api_num(m, "arrival_ms") / 1000), "message_size",
-                          (json_int_t)cli_api_num(m, "size"), "forced_expire", 0, "sender",
-                          sender_of(cli_api_str(m, "sender")), "recipients", rcpts);
-    cli_api_dump(o, true, &r->out);
-    json_decref(o);
+    open_json(r, queue, cli_api_str(m, "id"), cli_api_num(m, "arrival_ms"), cli_api_num(m, "size"), pr_slice_str(cli_api_str(m, "sender")));
+    json_array_foreach(json_object_get(m, "recipients"), i, to)
+        pr_json(&r->out, J_OBJECT(NULL, J_STR("address", cli_api_str(to, "address")),
+                                  J_SLICE_IF("delay_reason", pr_slice_str(cli_api_str(to, "diagnostic")))));
+    pr_json(&r->out, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
 }
 
 static void add_drop_json(struct report *r, const char *name, const struct maildrop_file *f)
 {
-    json_t *rcpts = json_array();
-    struct pr_slice sender = cli_maildrop_address(f->mail);
-    if (sender.len == 0)
-        sender = PR_SLICE_LIT("MAILER-DAEMON");
-    for (size_t i = 0; i < f->n_rcpts; i++) {
-        struct pr_slice to = cli_maildrop_address(f->rcpts[i]);
-        (void)json_array_append_new(rcpts, json_pack("{s:s%}", "address", to.ptr, to.len));
-    }
-    json_t *o = json_pack("{s:s, s:s, s:I, s:I, s:b, s:s%, s:o}", "queue_name", "maildrop", "queue_id", name, "arrival_time",
-                          (json_int_t)(f->since_ms / 1000), "message_size", (json_int_t)f->content.len, "forced_expire", 0,
-                          "sender", sender.ptr, sender.len, "recipients", rcpts);
-    cli_api_dump(o, true, &r->out);
-    json_decref(o);
+    open_json(r, "maildrop", name, f->since_ms, f->content.len, cli_maildrop_address(f->mail));
+    for (size_t i = 0; i < f->n_rcpts; i++)
+        pr_json(&r->out, J_OBJECT(NULL, J_SLICE("address", cli_maildrop_address(f->rcpts[i]))));
+    pr_json(&r->out, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
 }
 
 /* ---- both formats ---- */
@@ -191,13 +184,13 @@ void cli_listing_totals(uint64_t messages, uint64_t bytes, bool whole, struct pr
 int cli_listing_mailq(struct api *a, const char *query, uint64_t limit, bool json)
 {
     struct report r = {.json = json};
-    struct listing l = {0};
+    struct listing l = {.members = PR_TREE_MEMBERS("id", "state", "arrival_ms", "size", "sender", "recipients")};
     int code = CLI_OK;
     bool whole = true;
     do {
         json_t *page = NULL, *m;
         size_t i;
-        code = cli_listing_fetch(a, query, limit == 0 ? PAGE : PR_MIN(limit - r.messages, (uint64_t)PAGE), &l, &page);
+        code = cli_listing_fetch(a, query, limit == 0 ? CLI_LISTING_PAGE : PR_MIN(limit - r.messages, (uint64_t)CLI_LISTING_PAGE), &l, &page);
         json_array_foreach(json_object_get(page, "messages"), i, m)
             add_message(&r, m);
         whole = whole && !cli_lacks_shards(page);

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include "common/base/array.h"
+#include "common/json/read.h"
 #include "deploy/cli/client/listing.h"
 #include "deploy/cli/client/request.h"
 #include "deploy/cli/sendmail/sendmail.h"
@@ -186,7 +187,8 @@ int cli_qshape_main(int argc, char **argv)
     if (cli_sendmail_config(config, &a.config) != 0)
         return 1;
     (void)row_named(&s, PR_SLICE_LIT("TOTAL"));
-    int code = cli_listing_each(&a, "", count_message, &s);
+    int code =
+        cli_listing_each(&a, "", PR_TREE_MEMBERS("state", "arrival_ms", "sender", "recipients"), count_message, &s);
     if (code == CLI_OK)
         code = cli_api_end(&a, print_shape(&s));
     pr_free(s.rows);

@@ -15,6 +15,7 @@ struct merge {
     void (*more)(json_t *into, const json_t *part); /* called first */
 
     const char *rows;        /* a list that is joined. A part that is a bare list gets this name */
+    bool verbatim;           /* only the `key` of each row is parsed, and the row is passed on as it is */
     bool by_node;            /* each part is one of the rows */
     const char *key;         /* rows that agree in these members are one */
     const struct merge *row; /* how those are merged */

@@ -7,7 +7,8 @@
 
 const struct merge sched_merge_counts = {.sum = "messages reset reports forgotten shards changed"};
 const struct merge sched_merge_nodes = {.rows = "nodes", .by_node = true};
-const struct merge sched_merge_messages = {.sum = "total", .rows = "messages", .key = "id", .order = "id"};
+const struct merge sched_merge_messages = {
+    .sum = "total", .rows = "messages", .verbatim = true, .key = "id", .order = "id"};
 const struct merge sched_merge_history = {.sum = "total", .most = "since_ms", .rows = "messages", .order = "-at_ms id"};
 const struct merge sched_merge_events = {.any = "lost", .rows = "events", .order = "at_ms"};
 const struct merge sched_merge_suspensions = {.rows = "suspensions", .key = SUSPENDED};

@@ -1,8 +1,10 @@
 #include "scheduler/api/operations/survey.h"
 
 #include "common/base/alloc.h"
+#include "common/base/json.h"
 #include "common/base/scan.h"
 #include "common/http/route.h"
+#include "common/json/read.h"
 
 const char *sched_survey_query(struct survey *s, const char *name)
 {
@@ -81,7 +83,9 @@ static bool is_final(unsigned status) { return status / 100 == 4 && status != 42
 
 void sched_survey_take(struct survey *s, struct survey_node *node, const struct http_answer *a, bool reached)
 {
-    json_t *part = pr_tree_parse(pr_buf_slice(&a->body));
+    const struct merge *m = s->op->merge;
+    const struct pr_tree_rows verbatim = {m->rows, PR_TREE_MEMBERS(m->key)};
+    json_t *part = pr_tree_read_rows(pr_buf_slice(&a->body), m->verbatim ? &verbatim : NULL);
     sched_survey_note(s, node, a, reached && part != NULL);
     if (node->failed)
         pr_tree_put(s->errors, node->name, json_string(part == NULL ? "its answer is not JSON" : message_of(part)));
@@ -159,6 +163,20 @@ static void write_refusal(struct survey *s, struct pr_http_response *out)
     json_decref(error);
 }
 
+/* Takes the rows out of the answer, which has other members. */
+static void write_verbatim(const char *name, json_t *answer, struct pr_buf *out)
+{
+    const json_t *rows = json_object_get(answer, name);
+    pr_json(out, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY(name));
+    for (size_t i = 0; i < json_array_size(rows); i++)
+        pr_json(out, J_RAW(NULL, pr_tree_row_text(json_array_get(rows, i))));
+    pr_json(out, J_CLOSE_ARRAY);
+    (void)json_object_del(answer, name);
+    size_t brace = out->len;
+    pr_tree_write(answer, out);
+    out->ptr[brace] = ',';
+}
+
 void sched_survey_run(struct survey *s, struct pr_http_response *out)
 {
     if (s->op->walk != NULL)
@@ -171,5 +189,8 @@ void sched_survey_run(struct survey *s, struct pr_http_response *out)
     }
     put_missing(s, s->op->scope == API_SHARDS, s->whole);
     pr_tree_cut(sched_survey_rows(s), s->limit);
-    pr_tree_write(s->whole, &out->body);
+    if (s->op->merge->verbatim)
+        write_verbatim(s->op->merge->rows, s->whole, &out->body);
+    else
+        pr_tree_write(s->whole, &out->body);
 }

@@ -7,6 +7,7 @@
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/table.h"
+#include "deploy/cli/client/output.h"
 #include "deploy/cli/client/request.h"
 #include "deploy/cli/lists/entry.h"
 
@@ -30,7 +31,7 @@ static void show_entry(const struct cli *c, const json_t *e, uint64_t n, struct 
         pr_buf_printf(out, "%s\n", cli_api_str(e, "address"));
     } else if (c->output != CLI_TABLE) {
         pr_buf_str(out, c->output == CLI_JSONL ? "" : n == 0 ? "[\n" : ",\n");
-        cli_api_dump(e, true, out);
+        cli_dump_row_text(e, out);
         out->len -= c->output == CLI_JSON;
     } else {
         cli_table_row(t);
@@ -52,6 +53,7 @@ struct listed {
 /* Prints each page as it comes, because there may be millions. limit 0: all. */
 static int list_pages(const struct cli *c, struct api *a, const char *by, uint64_t limit, struct cli_table *t, struct listed *ret)
 {
+    const struct pr_tree_rows rows = {"suppressions", c->output == CLI_NAME ? PR_TREE_MEMBERS("address") : NULL};
     struct pr_buf path = {0}, cursor = {0}, out = {0};
     int code = CLI_OK;
     do {
@@ -64,7 +66,7 @@ static int list_pages(const struct cli *c, struct api *a, const char *by, uint64
         cli_http_parameter("list", c->values[CLI_LIST], &path);
         cli_http_parameter("cause", c->values[CLI_CAUSE], &path);
         cli_http_parameter("cursor", cursor.len > 0 ? pr_buf_cstr(&cursor) : NULL, &path);
-        code = cli_api_one(a, "GET", pr_buf_cstr(&path), NULL, &page);
+        code = cli_api_rows(a, pr_buf_cstr(&path), c->output == CLI_TABLE ? NULL : &rows, &page);
         json_array_foreach(json_object_get(page, "suppressions"), i, e) {
             ret->more = limit != 0 && ret->n == limit;
             if (!ret->more)

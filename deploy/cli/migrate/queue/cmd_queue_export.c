@@ -242,7 +242,7 @@ static int move_all(struct exporter *x, const char *query)
     x->dir = cli_spool_dir(&x->spool, exporting, true);
     if (x->dir < 0)
         return failed(x, errno);
-    int code = cli_listing_each(&x->api, query, note, x);
+    int code = cli_listing_each(&x->api, query, NULL, note, x);
     if (code == CLI_OK)
         code = sync_all(x);
     if (code == CLI_OK)
@@ -281,7 +281,7 @@ int cli_cmd_queue_export(struct cli *c)
     if (code == CLI_OK)
         code = cli_api_init(&x.api, c);
     if (code == CLI_OK)
-        code = cli_has(c, CLI_DRY_RUN) ? cli_listing_each(&x.api, pr_buf_cstr(&query), only_count, &x)
+        code = cli_has(c, CLI_DRY_RUN) ? cli_listing_each(&x.api, pr_buf_cstr(&query), NULL, only_count, &x)
                                        : export_to(&x, c->args[0], pr_buf_cstr(&query));
     const struct summary_row rows[] = {{"messages", "Messages exported:", x.messages},
                                        {"held", "  on hold:", x.held},
