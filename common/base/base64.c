@@ -1,62 +1,75 @@
 #include "common/base/base64.h"
 
+#include "common/base/runs/runs.h"
+
 static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+
+static inline void encode_group(const unsigned char *p, char *to)
+{
+    unsigned v = (unsigned)p[0] << 16 | (unsigned)p[1] << 8 | p[2];
+    const char digits[] = {alphabet[v >> 18], alphabet[v >> 12 & 63], alphabet[v >> 6 & 63], alphabet[v & 63]};
+    memcpy(to, digits, sizeof digits);
+}
 
 void pr_mail_base64_encode(struct pr_slice in, struct pr_buf *out)
 {
-    for (size_t i = 0; i < in.len; i += 3) {
+    size_t len = (in.len + 2) / 3 * 4, i = 0;
+    char *to = pr_buf_reserve(out, len);
+    for (; in.len - i >= 3; i += 3, to += 4)
+        encode_group((const unsigned char *)in.ptr + i, to);
+    if (i < in.len) {
+        unsigned char last[3] = {0};
         size_t n = in.len - i;
-        unsigned a = (unsigned char)in.ptr[i];
-        unsigned b = n > 1 ? (unsigned char)in.ptr[i + 1] : 0;
-        unsigned c = n > 2 ? (unsigned char)in.ptr[i + 2] : 0;
-        unsigned v = a << 16 | b << 8 | c;
-        pr_buf_char(out, alphabet[v >> 18]);
-        pr_buf_char(out, alphabet[v >> 12 & 63]);
-        pr_buf_char(out, n > 1 ? alphabet[v >> 6 & 63] : '=');
-        pr_buf_char(out, n > 2 ? alphabet[v & 63] : '=');
+        memcpy(last, in.ptr + i, n);
+        encode_group(last, to);
+        memset(to + n + 1, '=', 3 - n);
     }
+    out->len += len;
 }
 
-int pr_base64_digit(char c)
+/* Without branches, which a processor cannot predict here. c is a digit, or padding. */
+static inline unsigned value_of(unsigned char c)
 {
-    if (c >= 'A' && c <= 'Z')
-        return c - 'A';
-    if (c >= 'a' && c <= 'z')
-        return c - 'a' + 26;
-    if (pr_is_digit(c))
-        return c - '0' + 52;
-    return c == '+' ? 62 : c == '/' ? 63 : -1;
+    static const signed char offsets[8] = {[2] = 63 - '/', [3] = 52 - '0', [4] = -'A', -'A', [6] = 26 - 'a', 26 - 'a'};
+    return (unsigned)(c + offsets[c >> 4] + 3 * (c == '+')) & 63;
 }
 
-/* Decodes one group of four characters, `pad` of which are padding. */
-static bool decode_group(const char *p, unsigned pad, struct pr_buf *out)
+int pr_base64_digit(char c) { return pr_is_alnum(c) || c == '+' || c == '/' ? (int)value_of((unsigned char)c) : -1; }
+
+static inline pr_octets is_no_digit(pr_octets c)
 {
-    unsigned v = 0;
-    for (unsigned i = 0; i < 4; i++) {
-        int bits = i < 4 - pad ? pr_base64_digit(p[i]) : 0;
-        if (bits < 0)
-            return false;
-        v = v << 6 | (unsigned)bits;
-    }
-    if ((v & ((1U << 8 * pad) - 1)) != 0)
-        return false; /* unused bits must be zero */
-    for (unsigned i = 0; i < 3 - pad; i++)
-        pr_buf_char(out, (char)(v >> (16 - 8 * i) & 0xff));
-    return true;
+    pr_octets lower = c | 0x20;
+    return ~(((lower >= 'a') & (lower <= 'z')) | ((c >= '/') & (c <= '9')) | (c == '+'));
+}
+
+size_t pr_base64_digits(struct pr_slice text) { return pr_run(text, SIZE_MAX, is_no_digit); }
+
+bool pr_base64_valid(struct pr_slice text)
+{
+    size_t n = pr_base64_digits(text), pad = text.len - n;
+    if (text.len % 4 != 0 || pad > 2)
+        return false;
+    /* Unused bits must be zero. */
+    return pad == 0 || (memcmp(text.ptr + n, "==", pad) == 0 && pr_base64_digit(text.ptr[n - 1]) % (1 << 2 * pad) == 0);
 }
 
 int pr_mail_base64_decode(struct pr_slice in, struct pr_buf *out)
 {
-    size_t start = out->len;
-    if (in.len % 4 != 0)
+    if (!pr_base64_valid(in))
         return PR_EPARSE;
-    for (size_t i = 0; i < in.len; i += 4) {
-        const char *p = in.ptr + i;
-        unsigned pad = i + 4 < in.len || p[3] != '=' ? 0 : p[2] == '=' ? 2 : 1;
-        if (!decode_group(p, pad, out)) {
-            out->len = start;
-            return PR_EPARSE;
-        }
+    if (in.len == 0)
+        return 0;
+    const unsigned char *p = (const unsigned char *)in.ptr, *end = p + in.len;
+    size_t len = in.len / 4 * 3 - (end[-1] == '=') - (end[-2] == '=');
+    char *to = pr_buf_reserve(out, len);
+    for (size_t i = 0; i < len; i += 3, p += 4) {
+        unsigned v = value_of(p[0]) << 18 | value_of(p[1]) << 12 | value_of(p[2]) << 6 | value_of(p[3]);
+        to[i] = (char)(v >> 16);
+        if (i + 1 < len)
+            to[i + 1] = (char)(v >> 8 & 0xff);
+        if (i + 2 < len)
+            to[i + 2] = (char)(v & 0xff);
     }
+    out->len += len;
     return 0;
 }

@@ -9,6 +9,10 @@ void pr_mail_base64_encode(struct pr_slice in, struct pr_buf *out);
 /* Appends the decoded octets. PR_EPARSE: out is unchanged. Only one text is accepted for each octet string, so encoding
  * the result gives the same text. */
 PR_MUST_USE int pr_mail_base64_decode(struct pr_slice in, struct pr_buf *out);
+/* Would it be decoded? */
+bool pr_base64_valid(struct pr_slice text);
+/* How many digits the text begins with. */
+size_t pr_base64_digits(struct pr_slice text);
 /* The value of a digit; -1: c is none. */
 int pr_base64_digit(char c);
 

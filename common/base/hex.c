@@ -15,14 +15,23 @@ void pr_hex_encode(struct pr_slice in, struct pr_buf *out)
     out->len += 2 * in.len;
 }
 
+static bool is_digit(char c) { return pr_is_digit(c) || (pr_lower(c) >= 'a' && pr_lower(c) <= 'f'); }
+
+static unsigned value_of(char digit) { return ((unsigned)digit & 15) + 9 * ((unsigned)digit >> 6); }
+
+static inline bool read_octet(const char *p, char *ret)
+{
+    if (!is_digit(p[0]) || !is_digit(p[1]))
+        return false;
+    *ret = (char)(value_of(p[0]) << 4 | value_of(p[1]));
+    return true;
+}
+
 bool pr_hex_read(struct pr_slice in, size_t n, void *out)
 {
-    uint64_t octet;
-    for (size_t i = 0; i < n; i++) {
-        if (in.len != 2 * n || pr_parse_hex64(pr_slice(in.ptr + 2 * i, 2), &octet) != 0)
+    for (size_t i = 0; i < n; i++)
+        if (in.len != 2 * n || !read_octet(in.ptr + 2 * i, (char *)out + i))
             return false;
-        ((unsigned char *)out)[i] = (unsigned char)octet;
-    }
     return in.len == 2 * n;
 }
 
@@ -35,14 +44,13 @@ bool pr_hex_decode(struct pr_slice in, struct pr_buf *out)
 
 void pr_hex_escape(char prefix, char c, struct pr_buf *out)
 {
-    char digits[2];
-    pr_hex_write(&c, 1, digits);
-    pr_buf_append(out, (const char[]){prefix, pr_upper(digits[0]), pr_upper(digits[1])}, 3);
+    pr_hex_write_escape(prefix, c, pr_buf_reserve(out, 3));
+    out->len += 3;
 }
 
 bool pr_hex_unescape(char prefix, struct pr_slice s, char *ret)
 {
-    return s.len >= 3 && s.ptr[0] == prefix && pr_hex_read(pr_slice(s.ptr + 1, 2), 1, ret);
+    return s.len >= 3 && s.ptr[0] == prefix && read_octet(s.ptr + 1, ret);
 }
 
 void pr_percent_encode(struct pr_slice in, struct pr_buf *out)

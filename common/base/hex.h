@@ -12,7 +12,14 @@ PR_MUST_USE bool pr_hex_read(struct pr_slice in, size_t n, void *out);
 /* Appends the octets. False: out is unchanged. */
 PR_MUST_USE bool pr_hex_decode(struct pr_slice in, struct pr_buf *out);
 
-/* Appends the prefix and two digits in upper case. */
+/* Writes the prefix and two digits in upper case. */
+static inline void pr_hex_write_escape(char prefix, char c, char *out)
+{
+    static const char digits[] = "0123456789ABCDEF";
+    out[0] = prefix;
+    out[1] = digits[(unsigned char)c >> 4];
+    out[2] = digits[c & 15];
+}
 void pr_hex_escape(char prefix, char c, struct pr_buf *out);
 /* Does s begin with the prefix and two digits? Only then *ret is set. */
 bool pr_hex_unescape(char prefix, struct pr_slice s, char *ret);

@@ -1,6 +1,7 @@
 #include "common/base/slice.h"
 
 #include "common/base/read_ahead.h"
+#include "common/base/runs/runs.h"
 
 bool pr_slice_ieq(struct pr_slice a, struct pr_slice b)
 {
@@ -190,11 +191,13 @@ size_t pr_utf8_first(struct pr_slice s, uint32_t *ret_code)
     return n;
 }
 
+static inline pr_octets is_high(pr_octets c) { return c < 0; }
+
 bool pr_utf8_valid(struct pr_slice s)
 {
     const unsigned char *p = (const unsigned char *)s.ptr;
     for (size_t i = 0; i < s.len;) {
-        size_t n = utf8_sequence(p + i, s.len - i);
+        size_t n = p[i] < 0x80 ? pr_run(pr_slice_from(s, i), SIZE_MAX, is_high) : utf8_sequence(p + i, s.len - i);
         if (n == 0)
             return false;
         i += n;
