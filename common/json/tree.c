@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/controls/controls.h"
+#include "common/json/dump.h"
 #include "common/json/read.h"
 
 const char *pr_tree_text(const json_t *o, const char *key)
@@ -75,14 +76,10 @@ void pr_tree_cut(json_t *list, size_t most)
 
 json_t *pr_tree_parse(struct pr_slice text) { return pr_tree_read(text, JSON_ALLOW_NUL, NULL); }
 
-static int on_piece(const char *piece, size_t n, void *out)
-{
-    pr_controls_replace(pr_slice(piece, n), PR_CONTROLS_JSON, out); /* jansson writes whole characters */
-    return 0;
-}
+static void on_piece(void *out, struct pr_slice piece) { pr_controls_replace(piece, PR_CONTROLS_JSON, out); }
 
 void pr_tree_write(const json_t *value, struct pr_buf *out)
 {
-    (void)json_dump_callback(value, on_piece, out, JSON_COMPACT);
+    pr_tree_dump_each(value, 0, on_piece, out);
     pr_buf_char(out, '\n');
 }

@@ -2,6 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
+#include "common/json/dump.h"
 #include "common/json/read.h"
 #include "common/json/tree.h"
 #include "common/mail/mime/lex.h"
@@ -79,7 +80,8 @@ json_t *ing_dialect_list(json_t *o, const char *key)
 bool ing_dialect_put(struct ing_translation *t, json_t *to, struct pr_slice key, struct pr_slice value)
 {
     bool has_nul = pr_slice_find(key, '\0') != SIZE_MAX || pr_slice_find(value, '\0') != SIZE_MAX;
-    json_t *text = has_nul ? NULL : json_stringn(value.len == 0 ? "" : value.ptr, value.len);
+    json_t *text =
+        has_nul || !pr_utf8_valid(value) ? NULL : json_stringn_nocheck(value.len == 0 ? "" : value.ptr, value.len);
     int rc = json_is_array(to) ? json_array_append_new(to, text)
                                : json_object_setn_new(to, key.len == 0 ? "" : key.ptr, key.len, text);
     return rc == 0 || ing_dialect_fail(t, "%.*s is not text in UTF-8", PR_SLICE_ARG(pr_utf8_head(key, SHOWN_MAX)));
@@ -139,13 +141,10 @@ bool ing_dialect_put_time(struct ing_translation *t, json_t *to, pr_wall release
 void ing_dialect_add_value(const json_t *value, struct pr_buf *out)
 {
     enum { DIGITS = 15 }; /* 19.99, not 19.989999999999998 */
-    if (value == NULL || json_is_string(value) || json_is_null(value)) {
+    if (json_is_string(value) || json_is_null(value))
         pr_buf_add(out, ing_dialect_text(value));
-        return;
-    }
-    char *text = json_dumps(value, JSON_COMPACT | JSON_ENCODE_ANY | JSON_REAL_PRECISION(DIGITS));
-    pr_buf_add(out, pr_slice_str(text));
-    pr_free(text);
+    else
+        pr_tree_dump(value, JSON_REAL_PRECISION(DIGITS), out);
 }
 
 json_t *ing_dialect_parse(struct ing_translation *t, const char *name, struct pr_slice text)

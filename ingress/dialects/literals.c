@@ -126,6 +126,8 @@ static bool rewrite(struct ing_literals *l, struct pr_slice text, bool handlebar
     l->room += text.len;
     l->effort += EFFORT_PER_OCTET * text.len;
     for (size_t at = 0; at < text.len;) {
+        while (at + 1 < text.len && !l->begins[(unsigned char)text.ptr[at]] && text.ptr[at] != '{')
+            at++;
         size_t n = match(l, pr_slice_from(text, at));
         struct pr_slice next = pr_slice_from(text, at + 1);
         bool brace = n == 0 && text.ptr[at] == '{' &&

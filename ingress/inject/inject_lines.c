@@ -125,9 +125,8 @@ enum inject_step ing_inject_lines_read(struct inject_lines *l, struct pr_slice *
 {
     enum inject_step step = INJECT_MORE;
     while (step == INJECT_MORE && piece->len > 0) {
-        size_t n = 0;
-        while (n < piece->len && piece->ptr[n] != '\n' && piece->ptr[n] != '\r')
-            n++;
+        struct pr_slice rest = *piece, line;
+        size_t n = pr_text_line(&rest, &line) ? line.len : 0;
         bool ends = n < piece->len, half = l->after_cr && piece->ptr[0] == '\n';
         size_t room = line_max(l) - l->begun.len;
         pr_buf_add(&l->begun, pr_slice_head(*piece, PR_MIN(n, room)));

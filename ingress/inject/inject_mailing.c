@@ -46,24 +46,13 @@ static bool check_constants(struct inject_request *r)
            ing_inject_fail(r, 422, "%s is the same for all recipients: it cannot have a substitution", wrong);
 }
 
-/* Returns their size. */
-static size_t encode_attachments(struct inject_request *r)
+size_t ing_inject_attachment_bytes(const struct inject_request *r)
 {
-    struct mail_attachment *list = pr_arena_alloc(&r->arena, r->compose.n_attachments * sizeof *list);
-    struct pr_buf lines = {0};
     size_t bytes = 0;
     for (size_t i = 0; i < r->compose.n_attachments; i++) {
-        list[i] = r->compose.attachments[i];
-        list[i].encoded = !pr_mail_attached_as_is(&list[i]);
-        if (list[i].encoded) {
-            pr_buf_clear(&lines);
-            pr_mail_base64_lines(list[i].content, &lines);
-            list[i].content = pr_arena_dup(&r->arena, pr_buf_slice(&lines));
-        }
-        bytes += list[i].content.len;
+        const struct mail_attachment *a = &r->compose.attachments[i];
+        bytes += a->encoded ? pr_mail_base64_wrapped_len(a->content.len) : a->content.len;
     }
-    pr_buf_fini(&lines);
-    r->compose.attachments = list;
     return bytes;
 }
 
@@ -78,7 +67,7 @@ bool ing_inject_prepare(struct inject_request *r)
         r->common->text = pr_mail_template_make(r->compose.text, false, r->templates, &r->arena);
         r->common->html = pr_mail_template_make(r->compose.html, true, r->templates, &r->arena);
     }
-    size_t bytes = encode_attachments(r) + r->common->text.encoded_bytes + r->common->html.encoded_bytes;
+    size_t bytes = ing_inject_attachment_bytes(r) + r->common->text.encoded_bytes + r->common->html.encoded_bytes;
     return !r->lenient || bytes <= r->limits.message_size_max ||
            ing_inject_fail(r, 413, "the message is larger than %llu octets",
                            (unsigned long long)r->limits.message_size_max);

@@ -23,6 +23,8 @@ bool ing_inject_read_recipient(struct inject_request *r, const json_t *entry, si
 /* inject_mailing.c: the members that only a mailing needs, read first; what its messages share, made last. */
 bool ing_inject_read_options(struct inject_request *r);
 bool ing_inject_prepare(struct inject_request *r);
+/* As they are in a message. */
+size_t ing_inject_attachment_bytes(const struct inject_request *r);
 
 /* inject_values.c: the substitutions of one message, for pr_mail_substitute. */
 struct inject_values {

@@ -57,9 +57,7 @@ static bool fill(struct inject_request *r, struct inject_values *v, bool html, s
 
 static size_t size_of(const struct inject_request *r, size_t bodies_bytes)
 {
-    for (size_t i = 0; i < r->compose.n_attachments; i++)
-        bodies_bytes += r->compose.attachments[i].content.len;
-    return (size_t)PR_MIN((uint64_t)bodies_bytes, r->limits.message_size_max);
+    return (size_t)PR_MIN((uint64_t)bodies_bytes + ing_inject_attachment_bytes(r), r->limits.message_size_max);
 }
 
 /* Mail programs sort by it, so scheduled mail has the time of its release. */

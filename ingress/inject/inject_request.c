@@ -8,6 +8,7 @@
 #include "common/base/suggest.h"
 #include "common/base/text.h"
 #include "common/base/base64.h"
+#include "common/json/dump.h"
 #include "common/json/read.h"
 #include "common/mail/mime/mime.h"
 #include "common/mail/text.h"
@@ -42,15 +43,14 @@ bool ing_inject_known(struct inject_request *r, const char *where, const json_t 
     json_t *value;
     json_object_foreach((json_t *)(uintptr_t)o, key, value) {
         struct pr_suggest near;
-        size_t i = 0;
         (void)value;
+        if (pr_name_index(pr_slice_str(key), names, n) < n)
+            continue;
         pr_suggest_init(&near, pr_slice_str(key));
-        while (i < n && strcmp(key, names[i]) != 0)
-            pr_suggest_try(&near, names[i++]);
-        if (i == n)
-            r->wrong_member = pr_slice_str(key);
-        if (i == n)
-            return ing_inject_fail(r, 422, "%s%sunknown field \"%.80s\"%s%s%s", where, where[0] != '\0' ? ": " : "", key,
+        for (size_t i = 0; i < n; i++)
+            pr_suggest_try(&near, names[i]);
+        r->wrong_member = pr_slice_str(key);
+        return ing_inject_fail(r, 422, "%s%sunknown field \"%.80s\"%s%s%s", where, where[0] != '\0' ? ": " : "", key,
                                near.best != NULL ? ": did you mean \"" : "", near.best != NULL ? near.best : "",
                                near.best != NULL ? "\"?" : "");
     }
@@ -128,26 +128,29 @@ static bool content_id_valid(struct pr_slice id)
 }
 
 /* Accepts base64 in the forms programs write: in lines, with the URL alphabet (RFC 4648 5), without padding, as a data
- * URL. */
-static bool decode_content(struct pr_slice text, struct pr_buf *out)
+ * URL. The result is in the strict form. */
+static bool read_base64(struct inject_request *r, struct pr_slice *text)
 {
     struct pr_buf plain = {NULL, 0, 0};
-    size_t comma = pr_slice_starts(text, PR_SLICE_LIT("data:")) ? pr_slice_find_slice(text, PR_SLICE_LIT(";base64,")) : SIZE_MAX;
-    if (pr_mail_base64_decode(text, out) == 0)
+    struct pr_slice rest = *text;
+    size_t comma = pr_slice_starts(rest, PR_SLICE_LIT("data:")) ? pr_slice_find_slice(rest, PR_SLICE_LIT(";base64,")) : SIZE_MAX;
+    if (pr_base64_valid(rest))
         return true;
     if (comma != SIZE_MAX)
-        text = pr_slice_from(text, comma + strlen(";base64,"));
-    pr_buf_reserve(&plain, text.len + 4);
-    for (size_t i = 0; i < text.len; i++) {
-        char c = text.ptr[i];
-        if (c != '\r' && c != '\n' && c != ' ' && c != '\t')
+        rest = pr_slice_from(rest, comma + strlen(";base64,"));
+    pr_buf_reserve(&plain, rest.len + 4);
+    while (rest.len > 0) {
+        size_t n = pr_base64_digits(rest);
+        char c = n < rest.len ? rest.ptr[n] : ' ';
+        pr_buf_add(&plain, pr_slice_head(rest, n));
+        if (!pr_is_space(c))
             pr_buf_char(&plain, c == '-' ? '+' : c == '_' ? '/' : c);
+        rest = pr_slice_from(rest, PR_MIN(n + 1, rest.len));
     }
     while (plain.len % 4 > 1)
         pr_buf_char(&plain, '=');
-    bool ok = pr_mail_base64_decode(pr_buf_slice(&plain), out) == 0;
-    pr_buf_fini(&plain);
-    return ok;
+    *text = pr_arena_take(&r->arena, &plain);
+    return pr_base64_valid(*text);
 }
 
 static bool read_attachment(struct inject_request *r, const json_t *o, struct mail_attachment *a)
@@ -166,11 +169,10 @@ static bool read_attachment(struct inject_request *r, const json_t *o, struct ma
         return ing_inject_fail(r, 422, "attachments: type is like application/pdf or message/rfc822; multipart/ and other message/ types cannot be attached");
     if (!content_id_valid(a->content_id))
         return ing_inject_fail(r, 422, "attachments: content_id is made of letters, digits and ._-@+$");
-    if (content.ptr == NULL || !decode_content(content, &octets)) {
-        pr_buf_fini(&octets);
+    a->encoded = !pr_mail_attached_as_is(a);
+    if (content.ptr == NULL || !read_base64(r, &content) || (!a->encoded && pr_mail_base64_decode(content, &octets) != 0))
         return ing_inject_fail(r, 422, "attachments: content is not base64");
-    }
-    a->content = pr_arena_take(&r->arena, &octets);
+    a->content = a->encoded ? content : pr_arena_take(&r->arena, &octets);
     return pr_mail_attachment_fits(a) ||
            ing_inject_fail(r, 422, "attachments: the message has a NUL or a line above 998 octets: attach it as application/octet-stream");
 }
@@ -419,12 +421,12 @@ bool ing_inject_read_tree(struct inject_request *r, const struct inject_limits *
 }
 
 /* FNV-1a: does not depend on the pieces in which the text comes. */
-static int add_hash(const char *text, size_t len, void *data)
+static void add_hash(void *data, struct pr_slice text)
 {
-    uint64_t *hash = data;
-    for (size_t i = 0; i < len; i++)
-        *hash = (*hash ^ (unsigned char)text[i]) * 0x100000001b3;
-    return 0;
+    uint64_t *sum = data, hash = *sum;
+    for (size_t i = 0; i < text.len; i++)
+        hash = (hash ^ (unsigned char)text.ptr[i]) * 0x100000001b3;
+    *sum = hash;
 }
 
 /* A member that is null counts like one that is missing. */
@@ -447,19 +449,12 @@ uint64_t ing_inject_request_hash(const struct inject_request *r)
 {
     uint64_t hash = 0xcbf29ce484222325;
     drop_nulls(r->root);
-    if (r->root != NULL)
-        (void)json_dump_callback(r->root, add_hash, &hash, JSON_COMPACT | JSON_SORT_KEYS);
-    (void)add_hash(r->sender.ptr, r->sender.len, &hash);
+    pr_tree_dump_each(r->root, JSON_SORT_KEYS, add_hash, &hash);
+    add_hash(&hash, r->sender);
     for (size_t i = 0; i < r->n_messages; i++)
         for (size_t k = 0; k < r->messages[i].n_rcpts; k++)
-            (void)add_hash(r->messages[i].rcpts[k].address.ptr, r->messages[i].rcpts[k].address.len, &hash);
+            add_hash(&hash, r->messages[i].rcpts[k].address);
     return hash == 0 ? 1 : hash;
-}
-
-static int add_dump(const char *text, size_t len, void *data)
-{
-    pr_buf_append(data, text, len);
-    return 0;
 }
 
 void ing_inject_identity(const struct inject_request *r, size_t i, struct pr_buf *out)
@@ -468,7 +463,7 @@ void ing_inject_identity(const struct inject_request *r, size_t i, struct pr_buf
     pr_buf_add(out, m->rcpts[0].address);
     drop_nulls((json_t *)(uintptr_t)m->values);
     if (json_object_size(m->values) > 0)
-        (void)json_dump_callback(m->values, add_dump, out, JSON_COMPACT | JSON_SORT_KEYS);
+        pr_tree_dump(m->values, JSON_SORT_KEYS, out);
     if (m->data.metadata.len + m->data.tags.len > 0)
         pr_buf_printf(out, "\n%.*s\n%.*s", PR_SLICE_ARG(m->data.metadata), PR_SLICE_ARG(m->data.tags));
     for (size_t k = 1; k < m->n_rcpts; k++)

@@ -165,7 +165,7 @@ static void add_attachment(const struct mail_attachment *a, struct pr_buf *out)
     }
     pr_buf_str(out, "\r\n");
     if (a->encoded) {
-        pr_buf_add(out, a->content);
+        pr_mail_base64_wrap(a->content, out);
         return;
     }
     if (!pr_mail_attached_as_is(a)) {

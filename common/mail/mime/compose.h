@@ -28,7 +28,7 @@ struct mail_attachment {
     struct pr_slice type;       /* pr_mail_type_valid; empty: application/octet-stream */
     struct pr_slice content_id; /* without <>; not empty: the part is shown inside the HTML */
     struct pr_slice content;    /* pr_mail_attachment_fits */
-    bool encoded;               /* the content comes from pr_mail_base64_lines */
+    bool encoded;               /* the content passes pr_base64_valid; never if it is attached as it is */
 };
 
 struct mail_extra {

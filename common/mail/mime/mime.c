@@ -2,6 +2,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/hex.h"
+#include "common/base/runs/runs.h"
 #include "common/base/scan.h"
 #include "common/mail/address.h"
 #include "common/mail/mime/addrlist.h"
@@ -286,50 +287,66 @@ static size_t line_end(struct pr_slice s, size_t i)
     return i + 1 < s.len && s.ptr[i + 1] == '\n' ? 2 : 1;
 }
 
+static inline pr_octets is_not_literal(pr_octets c) { return (c < ' ') | (c > '~') | (c == '='); }
+
 /* How many octets stand for themselves wherever they are, except at the beginning of a line. */
-static size_t literal_run(struct pr_slice s)
+static size_t literal_run(struct pr_slice s, size_t most)
 {
-    size_t n = 0;
-    while (n < s.len && s.ptr[n] >= ' ' && s.ptr[n] <= '~' && s.ptr[n] != '=')
-        n++;
+    size_t n = s.len == 0 || (signed char)s.ptr[0] < ' ' ? 0 : pr_run(s, most, is_not_literal);
     return n > 0 && s.ptr[n - 1] == ' ' ? n - 1 : n;
+}
+
+/* Writes one encoded line, from text.ptr[i] on. Returns where the next begins. */
+static size_t quote_line(struct pr_slice text, size_t i, struct pr_buf *out)
+{
+    char *line = pr_buf_reserve(out, LINE + 2);
+    size_t column = 0, end = 0;
+    /* Some programs mishandle a line with only a dot, or one that begins with "From ", so encode these characters. */
+    bool risky = (i == 0 || line_end(text, i - 1) > 0) && (text.ptr[i] == '.' || text.ptr[i] == 'F');
+    for (; i < text.len && (end = line_end(text, i)) == 0; risky = false) {
+        char c = text.ptr[i];
+        bool plain = pr_is_blank(c) ? i + 1 < text.len && line_end(text, i + 1) == 0 : c > ' ' && c <= '~' && c != '=' && !risky;
+        if (column + (plain ? 1 : 3) > LINE - 1) {
+            line[column++] = '=';
+            break;
+        }
+        if (plain)
+            line[column] = c;
+        else
+            pr_hex_write_escape('=', c, line + column);
+        column += plain ? 1 : 3;
+        size_t run = literal_run(pr_slice_from(text, ++i), LINE - 1 - column);
+        if (run > 0)
+            memcpy(line + column, text.ptr + i, run);
+        column += run;
+        i += run;
+    }
+    memcpy(line + column, "\r\n", 2);
+    out->len += column + 2;
+    return i + end;
 }
 
 void pr_mail_quoted_printable(struct pr_slice text, struct pr_buf *out)
 {
-    size_t column = 0;
-    for (size_t i = 0; i < text.len;) {
-        size_t end = line_end(text, i);
-        if (end > 0) {
-            pr_buf_str(out, "\r\n");
-            column = 0;
-            i += end;
-            continue;
-        }
-        char c = text.ptr[i++];
-        bool last = i == text.len || line_end(text, i) > 0;
-        bool plain = (c > ' ' && c <= '~' && c != '=') || ((c == ' ' || c == '\t') && !last);
-        /* Some programs mishandle a line with only a dot, or one that begins with "From ", so encode these characters. */
-        if (column == 0 && (c == '.' || c == 'F'))
-            plain = false;
-        size_t needs = plain ? 1 : 3;
-        if (column + needs > LINE - 1) {
-            pr_buf_str(out, "=\r\n");
-            column = 0;
-        }
-        if (plain) {
-            pr_buf_char(out, c);
-        } else {
-            pr_hex_escape('=', c, out);
-        }
-        column += needs;
-        size_t run = literal_run(pr_slice_head(pr_slice_from(text, i), LINE - 1 - column));
-        pr_buf_append(out, text.ptr + i, run);
-        column += run;
-        i += run;
+    (void)pr_buf_reserve(out, text.len + text.len / 8);
+    for (size_t i = 0; i < text.len;)
+        i = quote_line(text, i, out);
+}
+
+size_t pr_mail_base64_wrapped_len(size_t len) { return len + (len + LINE - 1) / LINE * 2; }
+
+void pr_mail_base64_wrap(struct pr_slice text, struct pr_buf *out)
+{
+    size_t len = pr_mail_base64_wrapped_len(text.len);
+    char *to = pr_buf_reserve(out, len);
+    while (text.len > 0) {
+        size_t n = PR_MIN(text.len, (size_t)LINE);
+        memcpy(to, text.ptr, n);
+        memcpy(to + n, "\r\n", 2);
+        to += n + 2;
+        text = pr_slice_from(text, n);
     }
-    if (column > 0)
-        pr_buf_str(out, "\r\n");
+    out->len += len;
 }
 
 void pr_mail_base64_lines(struct pr_slice octets, struct pr_buf *out)

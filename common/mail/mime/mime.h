@@ -35,6 +35,9 @@ bool pr_mail_field_name_valid(struct pr_slice name);
 void pr_mail_quoted_printable(struct pr_slice text, struct pr_buf *out);
 /* Writes lines of 76 octets, each with CRLF. */
 void pr_mail_base64_lines(struct pr_slice octets, struct pr_buf *out);
+/* The same lines for a text that is base64 already, and their size. */
+void pr_mail_base64_wrap(struct pr_slice text, struct pr_buf *out);
+size_t pr_mail_base64_wrapped_len(size_t len);
 
 /* Writes the fields Date, Message-ID and From that a message lacks (RFC 6409 8), according to `seen` (enum
  * mail_header_seen). Without a sender From is MAILER-DAEMON. */

@@ -9,11 +9,13 @@
 
 void pr_mail_unescape(struct pr_slice s, char prefix, char space, struct pr_buf *out)
 {
-    for (size_t i = 0; i < s.len; i++) {
-        char c = s.ptr[i] == space ? ' ' : s.ptr[i];
-        i += c == prefix && pr_hex_unescape(prefix, pr_slice_from(s, i), &c) ? 2 : 0;
-        pr_buf_char(out, c);
+    char *to = pr_buf_reserve(out, s.len);
+    size_t n = 0;
+    for (size_t i = 0; i < s.len; i++, n++) {
+        to[n] = s.ptr[i] == space ? ' ' : s.ptr[i];
+        i += s.ptr[i] == prefix && pr_hex_unescape(prefix, pr_slice_from(s, i), &to[n]) ? 2 : 0;
     }
+    out->len += n;
 }
 
 void pr_mail_latin1_decode(struct pr_slice s, struct pr_buf *out)

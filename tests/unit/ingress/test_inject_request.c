@@ -291,6 +291,28 @@ static void test_hash(void **state)
     assert_true(hash[0] == hash[1] && hash[0] != hash[2]);
 }
 
+/* The queue has stored such values of 0.6.0. */
+static void test_hash_stays(void **state)
+{
+    (void)state;
+    struct inject_request r;
+    assert_true(ing_inject_read_json(&r, &limits, PR_SLICE_LIT("{\"to\":\"c@d.test\",\"from\":\"a@b.test\",\"text\":\"Zo\\u00eb \\\"x\\\"\\n\\u001f/\","
+                                                               "\"substitutions\":{\"n\":2.5,\"k\":-7}}")));
+    assert_int_equal(ing_inject_request_hash(&r), 0x63f32fee64fe1955);
+    ing_inject_request_fini(&r);
+}
+
+static void test_attachment_is_neither_decoded_nor_copied(void **state)
+{
+    (void)state;
+    struct inject_request r;
+    assert_true(ing_inject_read_json(&r, &limits, PR_SLICE_LIT("{\"from\":\"a@b.test\",\"to\":\"c@d.test\",\"text\":\"x\","
+                                                               "\"attachments\":[{\"content\":\"QUJD\"}]}")));
+    const json_t *given = json_object_get(json_array_get(json_object_get(r.root, "attachments"), 0), "content");
+    assert_ptr_equal(r.compose.attachments[0].content.ptr, json_string_value(given));
+    ing_inject_request_fini(&r);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -305,6 +327,8 @@ int main(void)
         cmocka_unit_test(test_envelope_from),
         cmocka_unit_test(test_long_link),
         cmocka_unit_test(test_hash),
+        cmocka_unit_test(test_hash_stays),
+        cmocka_unit_test(test_attachment_is_neither_decoded_nor_copied),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
