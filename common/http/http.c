@@ -28,6 +28,7 @@
 #include "common/sys/thread.h"
 
 enum { PROGRESS_BYTES = 4096 }; /* a body that only trickles counts as idle */
+enum { TRUSTED_BYTES = 256 * 1024 };
 /* Estimates of the processor time that other threads spend on a request, and on each pr_http_away. */
 enum { REQUEST_US = 300, AWAY_US = 500 };
 
@@ -46,6 +47,7 @@ struct pr_http_request {
     struct pr_buf target, raw_path, path, tail, body, scope;
     const char *query_key, *query_value; /* see pr_http_override_query */
     struct pr_http_reader reader;
+    uint64_t announced; /* Content-Length, or 0 */
     size_t seen; /* octets of the body received so far */
     size_t held; /* octets reserved by take_memory */
     size_t shared; /* octets of tenant_memory */
@@ -476,11 +478,19 @@ void *pr_http_on_uri(void *cls, const char *uri, struct MHD_Connection *connecti
     return r;
 }
 
-static bool announces_too_much(const struct pr_http *h, const struct pr_http_request *r)
+static bool announces_too_much(const struct pr_http *h, struct pr_http_request *r)
 {
     const char *length = pr_http_header(r, MHD_HTTP_HEADER_CONTENT_LENGTH);
-    uint64_t n;
-    return length != NULL && (pr_parse_u64(pr_slice_str(length), UINT64_MAX, &n) != 0 || n > h->o.body_max);
+    return length != NULL && pr_parse_u64(pr_slice_str(length), h->o.body_max, &r->announced) != 0;
+}
+
+/* A client gets room for all that it has announced only when it has sent a part of it. */
+static void keep_piece(struct pr_http_request *r, const char *bytes, size_t n)
+{
+    size_t len = r->body.len + n, room = len < TRUSTED_BYTES ? PR_MIN(r->announced, (uint64_t)TRUSTED_BYTES) : r->announced;
+    if (len > r->body.cap && room > len)
+        (void)pr_buf_reserve(&r->body, room - r->body.len);
+    pr_buf_append(&r->body, bytes, n);
 }
 
 /* Keeps a piece of the body. A piece that cannot be kept is read and dropped, so that the client can still receive the
@@ -503,7 +513,7 @@ static bool take_piece(const struct pr_http *h, struct pr_http_request *r, const
         r->held += r->no_memory ? 0 : n;
     }
     if (!r->too_large && !r->no_memory)
-        pr_buf_append(&r->body, bytes, n);
+        keep_piece(r, bytes, n);
     return r->seen / 2 <= h->o.body_max;
 }
 
