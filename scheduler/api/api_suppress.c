@@ -2,12 +2,12 @@
  * the answer waits until the leaders of all shards have confirmed it.
  *
  * While shard 0 has no leader, a change goes to a shard that this node leads and spreads from its event log. */
-#include <inttypes.h>
 #include <jansson.h>
 
 #include "common/base/alloc.h"
 #include "common/base/hex.h"
 #include "common/base/json.h"
+#include "common/base/map.h"
 #include "common/base/scan.h"
 #include "common/conf/suppression.h"
 #include "common/json/tree.h"
@@ -266,7 +266,9 @@ struct change {
     struct pr_slice caller; /* as sched_api_tenant */
     enum mail_authority authority;
     struct tenure_cache tenures;
-    json_t *body, *seen;
+    json_t *body;
+    struct pr_map seen; /* the wishes so far */
+    struct pr_buf key;  /* of one of them */
     bool removes, dry_run;
     bool has_cause, by_operator, exact; /* they limit a removal */
     bool several_tenants;        /* have an opt-out of the present address and cause, and none of them is named */
@@ -549,16 +551,13 @@ static bool is_everywhere(struct node *n, const struct pr_http_request *req, uin
 static bool is_repeated(struct change *c)
 {
     const struct mail_suppression *e = &c->wish;
-    struct pr_buf key = {0};
-    pr_mail_suppression_address(e->address, &key);
-    pr_buf_printf(&key, "\n%u\n%" PRIu64 "\n", (unsigned)e->cause, e->until_ms);
-    pr_buf_add(&key, e->tenant);
-    pr_buf_char(&key, '\n');
-    pr_buf_add(&key, e->list);
-    bool seen = json_object_get(c->seen, pr_buf_cstr(&key)) != NULL;
-    (void)json_object_set_new_nocheck(c->seen, pr_buf_cstr(&key), json_true());
-    pr_buf_fini(&key);
-    return seen;
+    pr_buf_clear(&c->key);
+    pr_buf_u8(&c->key, e->cause);
+    pr_buf_le64(&c->key, e->until_ms);
+    pr_buf_len16(&c->key, e->tenant);
+    pr_buf_len16(&c->key, e->list);
+    pr_mail_suppression_address(e->address, &c->key);
+    return pr_map_put_str(&c->seen, pr_buf_slice(&c->key), c) != NULL;
 }
 
 static int gather(struct change *c, const json_t *addresses)
@@ -664,11 +663,11 @@ void sched_api_suppress(void *data, const struct pr_http_request *req, struct pr
                        .authority = sched_tenant_authority(n, req),
                        .tenures.replicas = &n->replicas,
                        .body = body,
-                       .seen = json_object(),
                        .removes = strcmp(pr_tree_text(body, "action"), "remove") == 0,
                        .by_operator = json_is_true(json_object_get(body, "by_operator")),
                        .exact = json_is_true(json_object_get(body, "exact")),
                        .dry_run = json_is_true(json_object_get(body, "dry_run"))};
+    pr_map_init(&c.seen, pr_random_seed());
     size_t count = json_array_size(json_object_get(body, "addresses"));
     uint32_t shard = c.facts.state != FRESHNESS_UNLED ? 0 : led_shard(n);
     if (!c.removes && strcmp(pr_tree_text(body, "action"), "add") != 0)
@@ -691,6 +690,7 @@ void sched_api_suppress(void *data, const struct pr_http_request *req, struct pr
     pr_buf_fini(&c.refused);
     pr_buf_fini(&c.lifted);
     pr_config_unref(config);
-    json_decref(c.seen);
+    pr_map_fini(&c.seen);
+    pr_buf_fini(&c.key);
     json_decref(body);
 }

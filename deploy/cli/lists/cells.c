@@ -69,7 +69,10 @@ struct cli_word cli_cell_word(struct pr_slice cell)
     return word;
 }
 
-bool cli_word_in(const struct cli_word *word, const char *words) { return strstr(words, word->text) != NULL; }
+bool cli_word_in(const struct cli_word *word, const char *words)
+{
+    return word->text[1] != ' ' && strstr(words, word->text) != NULL; /* most cells of a row are empty */
+}
 
 bool cli_cell_is_blank(struct pr_slice cell)
 {

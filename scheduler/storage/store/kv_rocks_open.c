@@ -169,8 +169,9 @@ static rocksdb_options_t *cf_options(enum kv_cf cf, const struct kv_rocks_settin
     rocksdb_options_set_compression(o, text ? rocksdb_lz4_compression : rocksdb_no_compression);
     table_options(o, r);
     o = with_options(o, FAMILY_FORMAT);
-    if (big) {
-        /* Mail that has waited is in files, while memory is full of the deletions of other mail. */
+    if (big || cf == KV_DEDUP) {
+        /* Mail that has waited is in files, while memory is full of the deletions of other mail. And most addresses that are looked
+         * up are not on the suppression list. */
         rocksdb_options_set_memtable_prefix_bloom_size_ratio(o, cf == KV_BODY ? 0.005 : 0.02);
         rocksdb_options_set_memtable_whole_key_filtering(o, 1);
     }

@@ -3,6 +3,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/json.h"
+#include "common/base/scan.h"
 #include "common/conf/suppression.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
@@ -177,8 +178,9 @@ static int send_batch(struct changing *x)
     if (json_array_size(x->lifted) == 0)
         (void)json_array_extend(x->lifted, json_object_get(answer, "entries"));
     json_array_foreach(json_object_get(answer, "refused"), i, refused) {
+        const json_t *one = json_array_get(x->addresses, cli_api_num(refused, "index"));
         x->bad++;
-        cli_note("%s: %s", cli_api_str(json_array_get(x->addresses, cli_api_num(refused, "index")), "address"), cli_api_str(refused, "error"));
+        cli_note("%s: %s", json_is_string(one) ? json_string_value(one) : cli_api_str(one, "address"), cli_api_str(refused, "error"));
     }
     json_decref(answer);
     (void)json_array_clear(x->addresses);
@@ -186,17 +188,22 @@ static int send_batch(struct changing *x)
     return code;
 }
 
-/* A reason that is not UTF-8 is left out. */
+/* A reason that is not UTF-8 is left out. A bare address costs both sides far less than an object. */
 static int add_record(struct changing *x, const struct pr_slice of[CLI_COLUMN_NR])
 {
-    json_t *one = json_object();
+    json_t *address = json_stringn(of[CLI_COLUMN_ADDRESS].ptr, of[CLI_COLUMN_ADDRESS].len);
+    json_t *one = address != NULL ? address : json_object(); /* the scheduler refuses that */
     for (unsigned k = 0; k < CLI_COLUMN_NR; k++) {
-        bool plain = true;
-        for (size_t i = 0; i < of[k].len; i++)
-            plain = plain && !pr_is_ctl(of[k].ptr[i]);
-        if (of[k].len > 0 && plain)
-            (void)json_object_set_new(one, cli_column_names[k], json_stringn(of[k].ptr, of[k].len));
-        x->bytes += of[k].len == 0 ? 0 : of[k].len + 12;
+        if (of[k].len == 0 || (k == CLI_COLUMN_CAUSE && pr_slice_eq_str(of[k], cli_api_str(x->body, "cause"))))
+            continue;
+        x->bytes += of[k].len + 12;
+        if (k == CLI_COLUMN_ADDRESS || !pr_no_controls(of[k]))
+            continue;
+        if (one == address) {
+            one = json_object();
+            pr_tree_put(one, "address", address);
+        }
+        (void)json_object_set_new_nocheck(one, cli_column_names[k], json_stringn(of[k].ptr, of[k].len));
     }
     (void)json_array_append_new(x->addresses, one);
     return json_array_size(x->addresses) < BATCH && x->bytes < BATCH_BYTES ? CLI_OK : send_batch(x);
