@@ -3,10 +3,14 @@
  *
  *   192.0.2.0/24   value          [2001:db8::/32]  value          !10.0.0.0/8  value for all others of the family
  *   if 192.0.2.0/24               lines up to endif are for addresses in it; also if !192.0.2.0/24
- *   endif */
+ *   endif
+ *
+ * A blocklist may have a hundred thousand lines. So plain networks that follow each other form a run, which is searched
+ * with one look-up for each of its prefix lengths. */
 #include <arpa/inet.h>
 
 #include "common/base/array.h"
+#include "common/base/map.h"
 #include "common/sys/ip_text.h"
 #include "common/table/blocks.h"
 #include "common/table/source.h"
@@ -19,17 +23,28 @@ struct network {
     size_t end; /* of an `if`: index after its last rule; otherwise 0 */
     unsigned line;
     struct pr_slice value; /* empty: no value */
+    bool after_endif;
+    size_t run_end;     /* of the first network of a run: index after the last */
+    size_t next_length; /* index of the run's next network with a new family or prefix length; 0: none */
 };
 
 struct cidr_source {
     struct table_content content;
     struct network *networks;
     size_t n, cap;
+    size_t last_endif;  /* index of the rule after it */
+    struct pr_map runs; /* struct run_key -> the first such network */
+};
+
+struct run_key {
+    uint32_t run, length;
+    struct in6_addr net;
 };
 
 static void close_cidr(void *source)
 {
     struct cidr_source *s = source;
+    pr_map_fini(&s->runs);
     pr_free(s->networks);
     pr_table_content_fini(&s->content);
     pr_free(s);
@@ -46,10 +61,10 @@ static bool parse_address(struct pr_slice s, struct in6_addr *ret, bool *ret_v4)
 static bool clear_host_bits(struct pr_cidr *c)
 {
     bool any = false;
-    for (unsigned i = c->prefix; i < 128; i++) {
-        uint8_t bit = (uint8_t)(0x80u >> (i % 8));
-        any = any || (c->net.s6_addr[i / 8] & bit) != 0;
-        c->net.s6_addr[i / 8] &= (uint8_t)~bit;
+    for (unsigned i = c->prefix; i < 128; i += 8 - i % 8) {
+        uint8_t bits = (uint8_t)(0xffu >> (i % 8));
+        any = any || (c->net.s6_addr[i / 8] & bits) != 0;
+        c->net.s6_addr[i / 8] &= (uint8_t)~bits;
     }
     return any;
 }
@@ -82,7 +97,7 @@ static const char *parse_network(struct pr_slice s, struct network *ret)
 /* Adds a rule; SIZE_MAX: the network is wrong, and the error has been noted. */
 static size_t add_network(struct cidr_source *s, unsigned line, struct pr_slice network, struct pr_slice value)
 {
-    struct network n = {.line = line, .value = value};
+    struct network n = {.line = line, .value = value, .after_endif = s->last_endif == s->n};
     const char *why = parse_network(network, &n);
     if (why != NULL) {
         pr_table_wrong(&s->content, line, "%.*s: %s", PR_SLICE_ARG(network), why);
@@ -115,7 +130,33 @@ static void add_line(struct cidr_source *s, const struct table_line *l)
 static void end_block(struct cidr_source *s, size_t rule)
 {
     if (rule != SIZE_MAX)
-        s->networks[rule].end = s->n;
+        s->networks[rule].end = s->last_endif = s->n;
+}
+
+enum { LENGTHS = 2 * 129 };
+
+static uint32_t length_of(const struct network *n) { return 2 * n->cidr.prefix + n->v4; }
+
+static bool is_plain(const struct network *n) { return n->end == 0 && !n->other; }
+
+/* Returns the index after the run. */
+static size_t index_run(struct cidr_source *s, size_t first)
+{
+    bool seen[LENGTHS] = {false};
+    size_t i = first, last_new = first;
+    for (; i < s->n && is_plain(&s->networks[i]) && (i == first || !s->networks[i].after_endif); i++) {
+        struct network *n = &s->networks[i];
+        const struct run_key key = {(uint32_t)first, length_of(n), n->cidr.net};
+        struct network *earlier = pr_map_put_str(&s->runs, pr_slice((const char *)&key, sizeof key), n);
+        if (earlier != NULL)
+            (void)pr_map_put_str(&s->runs, pr_slice((const char *)&key, sizeof key), earlier);
+        if (!seen[key.length] && i > first) {
+            s->networks[last_new].next_length = i;
+            last_new = i;
+        }
+        seen[key.length] = true;
+    }
+    return s->networks[first].run_end = i;
 }
 
 static void read_networks(struct cidr_source *s)
@@ -136,11 +177,14 @@ static void read_networks(struct cidr_source *s)
     }
     for (size_t rule; (rule = pr_table_blocks_end(&blocks, &s->content)) != SIZE_MAX;)
         end_block(s, rule);
+    for (size_t i = 0; i < s->n;)
+        i = is_plain(&s->networks[i]) ? index_run(s, i) : i + 1;
 }
 
 static int open_cidr(const struct pr_conf_table *conf, void **ret, struct pr_table_notes *notes)
 {
     struct cidr_source *s = pr_new(struct cidr_source);
+    pr_map_init(&s->runs, 0);
     int rc = pr_table_content_load(&s->content, conf, notes);
     if (rc != 0) {
         close_cidr(s);
@@ -149,6 +193,23 @@ static int open_cidr(const struct pr_conf_table *conf, void **ret, struct pr_tab
     read_networks(s);
     *ret = s;
     return 0;
+}
+
+/* The first network of the run that contains the address, or NULL. */
+static const struct network *find_in_run(const struct cidr_source *s, size_t first, const struct in6_addr *a, bool v4)
+{
+    const struct network *best = NULL;
+    size_t i = first;
+    do {
+        struct pr_cidr around = {.net = *a, .prefix = s->networks[i].cidr.prefix};
+        (void)clear_host_bits(&around);
+        const struct run_key key = {(uint32_t)first, length_of(&s->networks[i]), around.net};
+        const struct network *n = pr_map_get_str(&s->runs, pr_slice((const char *)&key, sizeof key));
+        if (n != NULL && n->v4 == v4 && (best == NULL || n < best))
+            best = n;
+        i = s->networks[i].next_length;
+    } while (i != 0);
+    return best;
 }
 
 static enum pr_table_status find_cidr(void *source, const struct table_ask *ask, struct pr_buf *scratch,
@@ -160,17 +221,22 @@ static enum pr_table_status find_cidr(void *source, const struct table_ask *ask,
     (void)scratch;
     if (!parse_address(ask->key, &a, &v4))
         return PR_TABLE_NOT_FOUND;
-    for (size_t i = 0; i < s->n; i++) {
+    const struct network *found = NULL;
+    for (size_t i = 0; found == NULL && i < s->n;) {
         const struct network *n = &s->networks[i];
         bool matches = n->v4 == v4 && pr_cidr_contains(&n->cidr, &a) != n->other;
-        if (n->end > 0) {
-            i = matches ? i : n->end - 1;
-        } else if (matches) {
-            *ret_value = n->value;
-            return PR_TABLE_FOUND;
+        if (is_plain(n)) {
+            found = find_in_run(s, i, &a, v4);
+            i = n->run_end;
+        } else {
+            found = matches && n->end == 0 ? n : NULL;
+            i = matches || n->end == 0 ? i + 1 : n->end;
         }
     }
-    return PR_TABLE_NOT_FOUND;
+    if (found == NULL)
+        return PR_TABLE_NOT_FOUND;
+    *ret_value = found->value;
+    return PR_TABLE_FOUND;
 }
 
 void pr_table_cidr_values(const struct pr_conf_table *conf, pr_table_value_fn fn, void *data)
