@@ -27,11 +27,20 @@ from strict_receivers import isolate
 
 SECOND_CAMPAIGN, CODES_MAX, BATCH = 1000, 100_000, 50_000
 STOP_S = 4  # for transactions that have begun
-LOOKS = ["status", "dest list", "queue shape", "queue list --domain h19999.example"]
+LOOKS = [
+    "status",
+    "dest list",
+    "dest show google",
+    "queue shape",
+    "stats --by campaign",
+    "msg find r0@d0.h0.example",
+    "queue list --domain h19999.example",
+    "campaign why first",
+]
 
 
 class Sender:
-    def __init__(self, folder: Path, nodes: int) -> None:
+    def __init__(self, folder: Path, nodes: int, articles: int) -> None:
         self.folder, self.nodes, self.file = folder, nodes, configure(folder, nodes, SOURCES)
         config = yaml.safe_load(self.file.read_text())
         config["ingress"].setdefault("http", {}).update(address="127.0.0.1:8025", tokens=str(folder / "tokens"))
@@ -40,9 +49,9 @@ class Sender:
         self.token = re.findall(r"prt_\S+", self.command("token new shop").stdout)[0]
         self.draw = random.Random(1)
         self.words = ["".join(self.draw.choices(string.ascii_lowercase, k=n % 8 + 2)) for n in range(1000)]
-        articles = [" ".join(self.draw.sample(self.words, 150)) for _ in range(20)]
+        texts = [" ".join(self.draw.sample(self.words, 150)) for _ in range(articles)]
         self.html = "Hello {{name}}\n" + "".join(
-            f"{text}<a href='https://bench.example/{{{{key}}}}'>Read</a>\n" for text in articles
+            f"{text}<a href='https://bench.example/{{{{key}}}}'>Read</a>\n" for text in texts
         )
         self.daemons = start_daemons(folder, nodes)
 
@@ -183,6 +192,11 @@ def main() -> None:
     parser.add_argument("--nodes", type=int, choices=(1, 3), default=1)
     parser.add_argument("--speed", type=float, default=1, help="receivers are so many times as quick")
     parser.add_argument("--to-the-end", action="store_true", help="only deliver it all, and print the processor time")
+    parser.add_argument(
+        "--deep",
+        action="store_true",
+        help="send a short letter, and suspend the campaign until all of it is queued; for lists of many millions",
+    )
     options = parser.parse_args()
     total = options.messages
     isolate()
@@ -205,11 +219,17 @@ def main() -> None:
         hosts = Hosts(folder, total + SECOND_CAMPAIGN + CODES_MAX, options.speed)
         for small in (False, True):
             multiprocessing.get_context("fork").Process(target=hosts.run, args=(small,), daemon=True).start()
-        sender = Sender(folder, options.nodes)
+        sender = Sender(folder, options.nodes, articles=1 if options.deep else 20)
         observer = Observer(sender, hosts, total + SECOND_CAMPAIGN)
+        if options.deep:
+            sender.command("campaign suspend first --for 1d --reason filling --new-name").check_returncode()
         for quarter in range(4):
             with observer.step(f"hand-over, quarter {quarter + 1}"):
                 sender.hand_over("first", total * quarter // 4, total * (quarter + 1) // 4)
+        if options.deep:
+            with observer.step("campaign resume, and 45 s"):
+                sender.command("campaign resume first")
+                time.sleep(45)
         if options.to_the_end:
             with observer.step("the rest"):
                 while not all(hosts.arrivals[:total]):
