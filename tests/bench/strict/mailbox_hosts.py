@@ -15,6 +15,8 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
+from .names import MX, A, QuickNameServer, mx_record
+
 SOURCES = [f"127.0.7.{n + 1}" for n in range(8)]
 HOSTED_DOMAINS = 500  # of each provider; they get a fifth of its mail
 
@@ -64,27 +66,16 @@ def draw_domain(draw: random.Random) -> str:
     return f"h{int(20 * 1000 ** draw.random())}.example"
 
 
-class NameServer(asyncio.DatagramProtocol):
-    """The one of the end-to-end tests would use more processor time than the MTA."""
+class NameServer(QuickNameServer):
+    providers = {p.exchanger: number for number, p in enumerate(PROVIDERS)}
 
-    def connection_made(self, transport):
-        self.transport = transport
-        self.providers = {p.exchanger: number for number, p in enumerate(PROVIDERS)}
-
-    def datagram_received(self, data, sender):
-        labels, rest = [], data[12:]
-        while rest[0]:
-            labels.append(rest[1:rest[0] + 1].decode().lower())
-            rest = rest[rest[0] + 1:]
-        number, kind, answer = self.providers.get(".".join(labels)), rest[2], b""
+    def record(self, labels: list[str], kind: int) -> bytes | None:
+        number = self.providers.get(".".join(labels))
         if number is None and len(labels) > 1 and labels[-2][1:].isdigit():
             number = int(labels[-2][1:])
-        if number is not None and kind in (1, 15):
-            name = "".join(chr(len(label)) + label for label in host_of(number).exchanger.split("."))
-            value = socket.inet_aton(address_of(number)) if kind == 1 else f"\0\0{name}\0".encode()
-            answer = struct.pack("!HHHIH", 0xC00C, kind, 1, 3600, len(value)) + value
-        header = struct.pack("!2s5H", data, 0x8180, 1, bool(answer), 0, 0)
-        self.transport.sendto(header + data[12:len(data) - len(rest) + 5] + answer, sender)
+        if number is None or kind not in (A, MX):
+            return None
+        return socket.inet_aton(address_of(number)) if kind == A else mx_record(host_of(number).exchanger)
 
 
 class Hosts:
