@@ -97,6 +97,32 @@ EVP_PKEY *pr_dkim_der_private(struct pr_slice pem)
     return key;
 }
 
+static bool is_rsa_encryption(const ASN1_TYPE *member)
+{
+    if (ASN1_TYPE_get(member) != V_ASN1_SEQUENCE)
+        return false;
+    const unsigned char *der = member->value.sequence->data;
+    X509_ALGOR *algorithm = d2i_X509_ALGOR(NULL, &der, member->value.sequence->length);
+    bool is = algorithm != NULL && OBJ_obj2nid(algorithm->algorithm) == NID_rsaEncryption;
+    X509_ALGOR_free(algorithm);
+    return is;
+}
+
+EVP_PKEY *pr_dkim_der_read_rsa_public(struct pr_slice der)
+{
+    const unsigned char *at = (const unsigned char *)der.ptr;
+    ASN1_SEQUENCE_ANY *info = d2i_ASN1_SEQUENCE_ANY(NULL, &at, (long)der.len);
+    if (sk_ASN1_TYPE_num(info) == 2 && is_rsa_encryption(sk_ASN1_TYPE_value(info, 0)) &&
+        ASN1_TYPE_get(sk_ASN1_TYPE_value(info, 1)) == V_ASN1_BIT_STRING) {
+        const ASN1_BIT_STRING *bits = sk_ASN1_TYPE_value(info, 1)->value.bit_string;
+        der = pr_slice(bits->data, (size_t)bits->length);
+    }
+    at = (const unsigned char *)der.ptr;
+    EVP_PKEY *key = der.len == 0 ? NULL : d2i_PublicKey(EVP_PKEY_RSA, NULL, &at, (long)der.len);
+    sk_ASN1_TYPE_pop_free(info, ASN1_TYPE_free);
+    return key;
+}
+
 static bool push_number(ASN1_SEQUENCE_ANY *members, const EVP_PKEY *key, const char *name)
 {
     BIGNUM *number = NULL;

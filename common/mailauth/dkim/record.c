@@ -3,9 +3,9 @@
 
 #include <openssl/err.h>
 #include <openssl/evp.h>
-#include <openssl/x509.h>
 
 #include "common/base/alloc.h"
+#include "common/mailauth/dkim/key_der.h"
 #include "common/mailauth/dkim/tags.h"
 
 enum { ED25519_KEY_LEN = 32 };
@@ -38,16 +38,8 @@ static EVP_PKEY *read_key(enum dkim_algorithm algorithm, const struct pr_buf *oc
         if (octets->len == ED25519_KEY_LEN)
             key = EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, NULL, p, octets->len);
     } else {
-        key = d2i_PUBKEY(NULL, &p, (long)octets->len);
-        if (key == NULL) {
-            /* RFC 6376 specifies RSAPublicKey, but its examples and all signers use SubjectPublicKeyInfo (erratum 3017): accept both. */
-            p = (const unsigned char *)octets->ptr;
-            key = d2i_PublicKey(EVP_PKEY_RSA, NULL, &p, (long)octets->len);
-        }
-        if (key != NULL && EVP_PKEY_get_base_id(key) != EVP_PKEY_RSA) {
-            EVP_PKEY_free(key);
-            key = NULL;
-        }
+        /* RFC 6376 specifies RSAPublicKey, but its examples and all signers use SubjectPublicKeyInfo (erratum 3017): accept both. */
+        key = pr_dkim_der_read_rsa_public(pr_buf_slice(octets));
     }
     ERR_clear_error();
     return key;
