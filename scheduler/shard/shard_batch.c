@@ -1,8 +1,9 @@
 /* Group commit. Commands are added to the open entry. At the end of each loop turn entries are proposed while few are
  * in flight, so an entry contains all commands that arrived while the previous ones were written. Results, and records of
  * what lanes may hold, wait up to 10 ms for other commands to share the write. That delays nobody, because the deliverer keeps a
- * result until it is acknowledged. With little mail it halves the number of writes, and a new message finds the disk free. The effects of
- * a committed entry are passed to the core in order, and each command's waiter is answered by its own effect. */
+ * result until it is acknowledged. With little mail it halves the number of writes, and a new message finds the disk free. A lone
+ * delivery waits longer (mail/shard_results.c). The effects of a committed entry are passed to the core in order, and each
+ * command's waiter is answered by its own effect. */
 #include "scheduler/shard/shard_batch.h"
 
 #include "common/base/alloc.h"

@@ -28,6 +28,10 @@
 #include "scheduler/shard/mail/shard_unreached.h"
 #include "scheduler/shard/shard_timing.h"
 
+/* A log entry costs more than all else that the schedulers do for a message. Nothing follows from a delivery, so with little mail
+ * its result waits for the entry of the next message. */
+enum { LONE_DELIVERY_WAIT_MS = 250 };
+
 /* For one lane, sent together at the end of the turn. */
 struct ref_list {
     struct peer peer;
@@ -116,6 +120,7 @@ struct result_wait {
     enum sm_end end; /* how the message ends, if this ends it */
     bool withheld;   /* the leader's own result, for a job that it has not sent to peer.lane_id */
     enum mail_kind kind;
+    bool delivered;  /* all recipients */
     bool failed;     /* some recipients */
     bool bounce;     /* the command contains a DSN */
     bool check;      /* the message's check time has passed */
@@ -159,9 +164,15 @@ static void result_ended(struct shard *s, void *data, int error)
 
 static bool propose(struct shard *s, const struct cmd *c, struct result_wait *w)
 {
-    static const struct waiter_ops ops = {
+    static const struct waiter_ops usual = {
         .size = sizeof *w, .patient = true, .applied = result_applied, .caused = result_caused, .ended = result_ended};
-    int rc = sched_shard_propose(s, c, &ops, w);
+    static const struct waiter_ops lone = {.size = sizeof *w,
+                                           .patient = true,
+                                           .patience_ms = LONE_DELIVERY_WAIT_MS,
+                                           .applied = result_applied,
+                                           .caused = result_caused,
+                                           .ended = result_ended};
+    int rc = sched_shard_propose(s, c, w->delivered && sched_shard_batch_bytes(s) == 0 ? &lone : &usual, w);
     if (rc != 0)
         result_ended(s, w, rc);
     return rc == 0;
@@ -477,6 +488,7 @@ static void on_result(struct shard *s, const struct peer *from, const struct wir
                                .ref = ref,
                                .end = w.n_failed > 0 ? failure : w.any_deleted ? SM_END_DELETED : SM_END_DELIVERED,
                                .kind = w.envelope.kind,
+                               .delivered = w.n_failed == 0 && w.n_pending == 0 && pr_mail_kind(w.envelope.kind)->counted,
                                .failed = w.n_failed > 0,
                                .bounce = c.result.bounce != NULL,
                                .check = w.n_pending > 0 && sched_shard_now(s).wall.ms >= w.msg.check_ms};
