@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
+#include "common/base/tick/tick.h"
 #include "common/conf/parse/lost.h"
 #include "common/conf/shares.h"
 #include "common/net/descriptors.h"
@@ -72,6 +73,7 @@ static void look_at_memory(struct pr_resources *r)
 static void on_look(uv_timer_t *t)
 {
     struct pr_resources *r = t->data;
+    (void)uv_timer_start(t, on_look, pr_tick_in(uv_now(t->loop), LOOK_MS), 0);
     if (r->process_bytes > 0)
         look_at_memory(r);
     if (pr_descriptors_used_up())
@@ -82,7 +84,7 @@ void pr_resources_watch(struct pr_resources *r, uv_loop_t *loop)
 {
     (void)uv_timer_init(loop, &r->timer);
     r->timer.data = r;
-    (void)uv_timer_start(&r->timer, on_look, LOOK_MS, LOOK_MS);
+    (void)uv_timer_start(&r->timer, on_look, LOOK_MS, 0);
 }
 
 void pr_resources_close(struct pr_resources *r) { uv_close((uv_handle_t *)&r->timer, NULL); }

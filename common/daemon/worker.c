@@ -15,11 +15,10 @@
 
 #include "common/base/array.h"
 #include "common/base/assert.h"
+#include "common/base/tick/tick.h"
 #include "common/sys/clock.h"
 #include "common/daemon/daemon.h"
 #include "common/sys/thread.h"
-
-enum { HEARTBEAT_MS = 1000 };
 
 struct inbox {
     void **items;
@@ -58,6 +57,7 @@ static void tick(struct pr_worker *w)
 static void on_heartbeat(uv_timer_t *t)
 {
     tick(t->data);
+    (void)uv_timer_start(t, on_heartbeat, pr_tick_in(uv_now(t->loop), PR_TICK_SECOND_MS), 0);
 }
 
 static void begin_stop(struct pr_worker *w)
@@ -138,7 +138,7 @@ static int init_loop(struct pr_worker *w)
     }
     (void)uv_poll_start(&w->waiter, UV_READABLE, on_event);
     uv_timer_init(&w->loop, &w->heartbeat);
-    uv_timer_start(&w->heartbeat, on_heartbeat, HEARTBEAT_MS, HEARTBEAT_MS);
+    uv_timer_start(&w->heartbeat, on_heartbeat, 0, 0);
     uv_unref((uv_handle_t *)&w->heartbeat);
     w->waiter.data = w->heartbeat.data = w;
     return 0;

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "common/base/alloc.h"
+#include "common/base/tick/tick.h"
 #include "common/link/customers_lane.h"
 #include "common/link/idle.h"
 #include "common/net/problems.h"
@@ -97,7 +98,7 @@ static void send_hello(struct pr_link *l, bool bulk, pr_mono now)
     shorten_sources(l, &m.hello, now);
     bool settled = pr_link_send(l, bulk, &m, NULL) && bulk && l->bulk_up;
     *(bulk ? &l->next_bulk_hello : &l->next_hello) =
-        pr_mono_add(now, settled ? s->role->bulk_hello_ms : s->role->hello_ms);
+        settled ? pr_tick_after(now, s->role->bulk_hello_ms) : pr_mono_add(now, s->role->hello_ms);
     pr_arena_fini(&arena);
 }
 
@@ -441,7 +442,7 @@ static bool detour_step(struct pr_link *l, pr_mono now)
 static void beat(struct pr_link *l, pr_mono now)
 {
     const struct pr_links *s = l->set;
-    l->next_heartbeat = pr_mono_add(now, HEARTBEAT_MS);
+    l->next_heartbeat = pr_tick_after(now, HEARTBEAT_MS);
     l->last_beat = now;
     if (l->up)
         send_heartbeat(l, pr_link_idle_begins(l, now), false);
@@ -473,7 +474,7 @@ static int follow_roster(struct pr_links *s, pr_mono now);
 
 void pr_links_tick(struct pr_links *s, pr_mono now)
 {
-    s->next_look = pr_mono_add(now, ROSTER_LOOK_MS);
+    s->next_look = pr_tick_after(now, ROSTER_LOOK_MS);
     if (!s->closed && s->roster_changes != pr_bus_roster_changes(s->ctx))
         (void)follow_roster(s, now); /* logged, and tried again */
     for (uint32_t i = 0; i < s->n; i++)
@@ -497,6 +498,16 @@ pr_mono pr_links_deadline(const struct pr_links *s)
             due.ms = PR_MIN(due.ms, l->next_open.ms);
     }
     return due;
+}
+
+bool pr_links_are_calm(const struct pr_links *s, pr_mono now)
+{
+    for (const struct pr_link *l = s->links; l < s->links + s->n; l++) {
+        bool overdue = s->n > 1 && !l->idle.is && pr_mono_since(now, l->heard) > WIRE_CLUSTER_BEAT_MS + PR_TICK_FAST_MS;
+        if (!l->unlisted && (!l->up || !l->bulk_up || l->broken || l->detour.scouting || overdue))
+            return false;
+    }
+    return pr_customers_deadline(s->customers).ms == PR_MONO_NEVER.ms;
 }
 
 void pr_links_hello_again(struct pr_links *s, pr_mono now)

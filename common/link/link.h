@@ -144,6 +144,8 @@ int pr_links_set_nodes(struct pr_links *s, const struct pr_conf_node *nodes, siz
 /* Call this at the deadline, or about ten times a second. */
 void pr_links_tick(struct pr_links *s, pr_mono now);
 pr_mono pr_links_deadline(const struct pr_links *s);
+/* For a caller that ticks periodically. True: all links work, and nothing waits for an answer. */
+bool pr_links_are_calm(const struct pr_links *s, pr_mono now);
 /* on_closed, which may be NULL, is called when open_sockets is 0: at once, or from the loop. Then call fini. */
 void pr_links_close(struct pr_links *s, void (*on_closed)(void *data));
 void pr_links_fini(struct pr_links *s);

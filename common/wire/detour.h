@@ -13,9 +13,10 @@
 #include "common/base/buf.h"
 #include "common/base/clock.h"
 #include "common/base/slow/probation.h"
+#include "common/base/tick/tick.h"
 
-/* Nodes of a cluster send HELLO_OK so often. */
-enum { WIRE_CLUSTER_BEAT_MS = 290, WIRE_DETOUR_QUIET_MS = 2 * WIRE_CLUSTER_BEAT_MS + 120 };
+/* Nodes of a cluster send HELLO_OK so often; a link is quiet when two are missing. */
+enum { WIRE_CLUSTER_BEAT_MS = PR_TICK_SLOW_MS, WIRE_DETOUR_QUIET_MS = 700 };
 
 /* A link may pass small packets only. So some heartbeats, and their answers, have a payload above any usual MTU. */
 void pr_wire_detour_pad(struct pr_buf *payload);

@@ -9,6 +9,7 @@
  * Feedback (ok, failures) is in one request at a time and is subtracted when that request is answered, so nothing is
  * counted twice. */
 #include "common/base/assert.h"
+#include "common/base/tick/tick.h"
 #include "deliverer/core/lane_internal.h"
 #include "deliverer/core/stand_in.h"
 
@@ -268,7 +269,7 @@ size_t dlv_lane_gate_request(struct dlv_lane *l, uint32_t shard, struct dlv_want
     if (now.ms >= g->period.ms || pr_mono_since(now, g->sent) >= GATE_PAUSE_MS) {
         for (struct pr_list *first; (first = pr_list_pop_front(&g->later)) != NULL;)
             note(pr_list_entry(first, struct dlv_dest, news), true);
-        g->period = pr_mono_add(now, GATE_PERIOD_MS);
+        g->period = now.ms >= g->period.ms ? pr_tick_after(now, GATE_PERIOD_MS) : pr_mono_add(now, GATE_PERIOD_MS);
     }
     g->soon = g->full = false;
     size_t n = *ret_full ? fill_table(l, g, items, max, now) : fill_news(l, g, items, max, now);

@@ -3,6 +3,7 @@
  * Events only mark destinations as touched; dlv_lane_next works through them at the end of a turn, so a hundred events
  * of one turn cost one look at each destination. */
 #include "common/base/assert.h"
+#include "common/base/tick/tick.h"
 #include "deliverer/core/lane_internal.h"
 
 const struct dlv_lane_options dlv_lane_defaults = {
@@ -155,7 +156,7 @@ void dlv_lane_tick(struct dlv_lane *l, pr_mono now)
     dlv_admission_tick(l, now);
     if (now.ms < l->next_tick.ms)
         return;
-    l->next_tick = pr_mono_add(now, DLV_TICK_MS);
+    l->next_tick = pr_tick_after(now, DLV_TICK_MS);
     if (l->jobless_ticks < 2)
         l->jobless_ticks++;
     dlv_shards_tick(l, now);

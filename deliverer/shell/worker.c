@@ -10,6 +10,7 @@
  * STOP_GOODBYE_MS. 4. Sockets, resolver and handles close; the loop ends by itself. */
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/base/tick/tick.h"
 #include "common/filter/content/checks.h"
 #include "common/link/customers_lane.h"
 #include "common/net/failures.h"
@@ -102,7 +103,7 @@ static void run_timers(struct dlv_worker *w, pr_mono now)
     pr_links_tick(&w->links->nodes, now);
     if (now.ms < own(w)->next_second.ms)
         return;
-    own(w)->next_second = pr_mono_add(now, SECOND_MS);
+    own(w)->next_second = pr_tick_after(now, SECOND_MS);
     if (now.ms >= w->set->next_sources.ms)
         dlv_sources_check_some(w, now);
     dlv_resolver_watch_second(&w->resolver_watch, w->resolver, w->node->log);
@@ -129,7 +130,7 @@ static void set_timer(struct dlv_worker *w, pr_mono now)
     due = PR_MIN(due, dlv_policy_waits_deadline(w).ms);
     if (w->resolver_watch.silent_at.ms > now.ms)
         due = PR_MIN(due, w->resolver_watch.silent_at.ms);
-    if (uv_is_active((uv_handle_t *)&own(w)->timer) && own(w)->timer_due.ms <= due && own(w)->timer_due.ms > now.ms)
+    if (uv_is_active((uv_handle_t *)&own(w)->timer) && own(w)->timer_due.ms == due && due > now.ms)
         return;
     own(w)->timer_due.ms = due;
     dlv_lag_sleep(dlv_lane_lag(w->lane), own(w)->timer_due, now);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "common/base/array.h"
+#include "common/base/tick/tick.h"
 #include "common/conf/shares.h"
 #include "common/http/certificate.h"
 #include "common/link/link.h"
@@ -112,6 +113,7 @@ static void on_wake(uv_async_t *a)
 static void on_second(uv_timer_t *t)
 {
     struct node *n = t->data;
+    (void)uv_timer_start(t, on_second, pr_tick_in(uv_now(t->loop), SECOND_MS), 0);
     limit_content(n);
     ing_expiry_look(n);
     if (atomic_load(&n->stopping) && pr_clock_now().mono.ms >= n->drain_at.ms)
@@ -357,7 +359,7 @@ static int start(struct pr_daemon *d, void *data)
         return rc;
     }
     ing_expiry_look(n);
-    (void)uv_timer_start(&n->timer, on_second, SECOND_MS, SECOND_MS);
+    (void)uv_timer_start(&n->timer, on_second, SECOND_MS, 0);
     pr_info(n->shared.log, "started", PR_U("threads", n->n_workers), PR_S("bus", config->bus.address));
     return 0;
 }

@@ -6,6 +6,7 @@
  *
  * Drain: listening sockets close, and sessions get SHUTDOWN and end by themselves; the rest is closed at the deadline.
  * Stop: all connections are closed, then the spool, then the handles; the loop ends when none is left. */
+#include "common/base/tick/tick.h"
 #include "common/table/table_problems.h"
 #include "ingress/shell/checks/callouts.h"
 #include "ingress/shell/worker.h"
@@ -25,8 +26,6 @@
 #include "ingress/shell/http/unsubscribe.h"
 #include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/shell/worker_internal.h"
-
-enum { TICK_MS = 100 };
 
 /* ---- the turn ---- */
 
@@ -52,6 +51,20 @@ static void arm_timer(struct worker *w)
     uv_timer_start(&w->timer, on_timer, due > now ? due - now : 0, 0);
 }
 
+static void on_tick(uv_timer_t *t);
+
+static bool may_rest(const struct worker *w)
+{
+    return w->n_connections == 0 && w->n_injections == 0 && pr_list_empty(&w->clicks) && w->may_listen && !w->draining &&
+           ing_spool_may_rest(w->spool);
+}
+
+static void arm_tick(struct worker *w)
+{
+    w->resting = may_rest(w);
+    uv_timer_start(&w->tick, on_tick, pr_tick_in(uv_now(w->loop), w->resting ? PR_TICK_SLOW_MS : PR_TICK_FAST_MS), 0);
+}
+
 static void on_prepare(uv_prepare_t *p)
 {
     struct worker *w = p->data;
@@ -62,6 +75,8 @@ static void on_prepare(uv_prepare_t *p)
     pr_notes_flush(w->notes, pr_clock_now().mono);
     ing_spool_flush(w->spool);
     arm_timer(w);
+    if (w->resting && !may_rest(w))
+        arm_tick(w);
 }
 
 static void publish(struct worker *w)
@@ -91,6 +106,7 @@ static void end_drain(struct worker *w)
 static void on_tick(uv_timer_t *t)
 {
     struct worker *w = t->data;
+    arm_tick(w);
     ing_spool_tick(w->spool);
     ing_auth_tick(w->auth);
     ing_milters_tick(w);
@@ -104,7 +120,7 @@ static void on_tick(uv_timer_t *t)
     ing_clicks_expire(w, false);
     publish(w);
     if (w->draining && !w->stopping)
-        ing_drain_tick(w, TICK_MS);
+        ing_drain_tick(w, PR_TICK_FAST_MS);
     if (w->draining && !w->stopping && pr_clock_now().mono.ms >= w->drain_until.ms)
         end_drain(w);
 }
@@ -273,7 +289,7 @@ static int on_start(struct pr_worker *thread, uv_loop_t *loop, void *data)
     w->timer_due = UINT64_MAX;
     /* Started before the bus, so it runs after it in each turn, and the flush includes answers that have just arrived. */
     uv_prepare_start(&w->prepare, on_prepare);
-    uv_timer_start(&w->tick, on_tick, 0, TICK_MS);
+    uv_timer_start(&w->tick, on_tick, 0, 0);
     int rc = open_spool(w);
     if (rc != 0) {
         close_handles(w);

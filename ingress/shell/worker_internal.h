@@ -37,6 +37,7 @@ struct worker {
     uv_timer_t timer, tick;
     uv_prepare_t prepare;
     uint64_t timer_due; /* what `timer` is set to */
+    bool resting;       /* `tick` runs slowly */
     bool may_listen;    /* a shard leader has been seen */
     size_t n_closed;    /* listeners that could not be opened */
     pr_mono try_at;     /* while there are any: the next attempt */

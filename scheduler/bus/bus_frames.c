@@ -122,6 +122,8 @@ static bool on_frame(struct bus_server *b, struct sched_shard_post *item)
         if (padded)
             sched_bus_answer(b, &item->from, true);
     } else if (item->msg.type == WIRE_GATE_REQ && l->facts.role == WIRE_ROLE_DELIVERER) {
+        if (item->msg.gate_req.n > 0)
+            sched_bus_note_work(b);
         sched_bus_on_gate_request(b, l, item);
         return true;
     } else if (item->msg.type == WIRE_RATE_REQ && !item->msg.rate_req.monthly && l->facts.role == WIRE_ROLE_INGRESS) {

@@ -3,12 +3,13 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/tick/tick.h"
 #include "common/net/bus/bus_roster.h"
 #include "common/wire/detour.h"
 #include "common/wire/unsent.h"
 #include "scheduler/bus/bus_server_internal.h"
 
-enum { TICK_MS = 100, HELLO_OK_EVERY_MS = 1000 };
+enum { HELLO_OK_EVERY_MS = 1000 };
 
 /* The socket has refused the frame, so no deliverer can have its jobs: another may take them without waiting for the hold time.
  * The lane gets no further ones. If it is still there, it notices the loss and begins a new session. */
@@ -77,6 +78,25 @@ static void widen(struct bus_server *b)
                  PR_S("error", "this port or the next one is in use: free it, and restart the scheduler"));
 }
 
+static void on_tick(uv_timer_t *timer);
+
+static void set_timer(struct bus_server *b, pr_mono now)
+{
+    pr_mono due = pr_tick_after(now, now.ms < b->busy_until.ms ? PR_TICK_FAST_MS : PR_TICK_SLOW_MS);
+    due.ms = PR_MIN(due.ms, b->next_hello.ms);
+    uv_update_time(b->loop);
+    (void)uv_timer_start(&b->timer, on_tick, pr_mono_since(due, (pr_mono){uv_now(b->loop)}), 0);
+}
+
+void sched_bus_note_work(struct bus_server *b)
+{
+    const pr_mono now = {uv_now(b->loop)};
+    bool rested = now.ms >= b->busy_until.ms;
+    b->busy_until = pr_mono_add(now, WIRE_IDLE_AFTER_MS);
+    if (rested && !b->stopping)
+        set_timer(b, now);
+}
+
 static void on_tick(uv_timer_t *timer)
 {
     struct bus_server *b = timer->data;
@@ -93,9 +113,10 @@ static void on_tick(uv_timer_t *timer)
     sched_bus_slow_tick(b, now.mono);
     sched_relay_tick(b->relay, now.mono);
     if (now.mono.ms >= b->next_hello.ms) {
-        b->next_hello = pr_mono_add(now.mono, sched_relay_has_peers(b->relay) ? WIRE_CLUSTER_BEAT_MS : HELLO_OK_EVERY_MS);
+        b->next_hello = pr_tick_after(now.mono, sched_relay_has_peers(b->relay) ? WIRE_CLUSTER_BEAT_MS : HELLO_OK_EVERY_MS);
         sched_bus_beat(b);
     }
+    set_timer(b, now.mono);
 }
 
 static void on_open(struct bus_server *b)
@@ -176,6 +197,7 @@ static void on_post(struct pr_worker *w, void *posted, void *data)
     struct bus_server *b = data;
     struct bus_post *p = posted;
     (void)w;
+    sched_bus_note_work(b);
     switch (p->kind) {
     case BUS_POST_SEND:
         sched_bus_send_all(b, p);
@@ -255,7 +277,7 @@ static int on_start(struct pr_worker *w, uv_loop_t *loop, void *data)
     b->relay = sched_relay_new(b->o.ctx, loop, b->o.config);
     (void)uv_timer_init(loop, &b->timer);
     b->timer.data = b;
-    (void)uv_timer_start(&b->timer, on_tick, TICK_MS, TICK_MS);
+    (void)uv_timer_start(&b->timer, on_tick, 0, 0);
     return 0;
 }
 

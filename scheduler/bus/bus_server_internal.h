@@ -66,6 +66,7 @@ struct bus_server {
     uv_loop_t *loop;
     struct pr_bus *control, *bulk;
     uv_timer_t timer;
+    pr_mono busy_until; /* the timer runs fast */
     uint32_t n_homes;
     struct gate_set *gates;
     struct stand_ins *stand_ins;
@@ -96,6 +97,8 @@ static inline struct pr_slice bus_routing(const struct peer *p)
 static inline uint64_t bus_process_of(const struct lane *l) { return l->facts.boot_id * WIRE_ROLE_NR + l->facts.role; }
 
 /* bus_server.c; takes the post */
+/* Gates and lanes are watched more closely for a while. */
+void sched_bus_note_work(struct bus_server *b);
 void sched_bus_send_all(struct bus_server *b, struct bus_post *post);
 /* False: the socket has refused the frame. */
 bool sched_bus_send_one(struct bus_server *b, struct bus_out *o);

@@ -3,6 +3,7 @@
 #include <stdatomic.h>
 
 #include "common/base/alloc.h"
+#include "common/base/tick/tick.h"
 #include "common/customers/domain/agenda.h"
 #include "common/net/problems.h"
 #include "common/sys/clock.h"
@@ -12,7 +13,7 @@
 #include "scheduler/shard/customers.h"
 #include "scheduler/state/metrics.h"
 
-enum { TICK_MS = 100, PAGE = 500, PROBE_MS = 10000 };
+enum { TICK_MS = 200 /* below the burst that the agenda allows */, PAGE = 500, PROBE_MS = 10000 };
 
 #define NAME_SERVERS PR_SLICE_LIT("name servers")
 
@@ -222,6 +223,7 @@ static void on_tick(uv_timer_t *tick)
          v->agenda != NULL && (name = pr_domain_agenda_take(v->agenda, pr_clock_now().mono)).len > 0;)
         start_check(v, name);
     tell_counts(v);
+    (void)uv_timer_start(tick, on_tick, pr_tick_in(uv_now(&v->loop), TICK_MS), 0);
 }
 
 static void work(struct verifier *v)
@@ -230,7 +232,7 @@ static void work(struct verifier *v)
     pr_list_init(&v->checks);
     (void)uv_timer_init(&v->loop, &v->tick);
     v->tick.data = v;
-    (void)uv_timer_start(&v->tick, on_tick, 0, TICK_MS);
+    (void)uv_timer_start(&v->tick, on_tick, 0, 0);
     (void)uv_run(&v->loop, UV_RUN_DEFAULT);
     sched_domain_chores_free(v->chores);
     pr_domain_agenda_free(v->agenda);

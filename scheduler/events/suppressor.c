@@ -6,6 +6,7 @@
 #include "scheduler/events/suppressor.h"
 
 #include "common/base/alloc.h"
+#include "common/base/tick/tick.h"
 #include "common/conf/suppression.h"
 #include "common/mail/mentions.h"
 #include "common/sys/clock.h"
@@ -20,7 +21,6 @@
 #include "scheduler/shard/writes.h"
 
 enum {
-    PAUSE_MS = 100,
     COMMIT_MS = 2000,
     POSITION_MS = 5000, /* how often a position is stored that has passed nothing of interest */
     SWEEP_AFTER_MS = 2000,
@@ -209,7 +209,7 @@ static uint64_t feed_all(void *data)
             (void)!sched_list_mover_step(&x->lists[i].mover, x->shards, x->writes, i, x->log);
     }
     tell_metrics(x);
-    return more ? 0 : PAUSE_MS;
+    return more ? 0 : pr_tick_in(pr_clock_now().mono.ms, PR_TICK_SLOW_MS);
 }
 
 void sched_suppressor_configure(struct suppressor *x, struct pr_config *config)

@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/base/tick/tick.h"
 #include "common/conf/load/last_queue.h"
 #include "common/sys/clock.h"
 #include "common/wire/version.h"
@@ -321,7 +322,7 @@ static void on_timer(uv_timer_t *t)
     if (!placed(j))
         try_to_found(j, now);
     end_if_gone(j, now);
-    (void)uv_timer_start(&j->timer, on_timer, waits ? ASK_MS : ASK_PLACED_MS, 0);
+    (void)uv_timer_start(&j->timer, on_timer, waits ? ASK_MS : pr_tick_in(uv_now(t->loop), ASK_PLACED_MS), 0);
 }
 
 /* ---- the thread ---- */

@@ -2,6 +2,7 @@
  * it), HTTP, and the shards, either at once or when the node gets its place. If a shard fails, the process stops and
  * acknowledges nothing more. Stop: leadership is handed over, then the shards stop (the bus still sends their last
  * answers), then the bus, then the connections. */
+#include "common/base/tick/tick.h"
 #include "common/conf/own_token.h"
 #include "common/net/failures.h"
 #include "scheduler/api/context.h"
@@ -190,6 +191,7 @@ static void tend_jobs_now(struct node *n)
 static void on_second(uv_timer_t *t)
 {
     struct node *n = t->data;
+    (void)uv_timer_start(t, on_second, pr_tick_in(uv_now(t->loop), SECOND_MS), 0);
     unsigned ticket = sched_replicas_enter(&n->replicas);
     sched_node_books_update(n);
     count_sources(n);
@@ -402,7 +404,7 @@ static int start(struct pr_daemon *d, void *data)
     pr_daemon_config_metrics(n->config, n->metrics, SM_CONFIG_TIME, SM_CONFIG_INFO);
     (void)uv_timer_init(pr_daemon_loop(d), &n->timer);
     n->timer.data = n;
-    (void)uv_timer_start(&n->timer, on_second, 0, SECOND_MS);
+    (void)uv_timer_start(&n->timer, on_second, 0, 0);
     return 0;
 }
 

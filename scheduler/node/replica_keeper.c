@@ -7,6 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/base/tick/tick.h"
 #include "common/net/problems.h"
 #include "common/sys/clock.h"
 #include "common/sys/file.h"
@@ -14,7 +15,7 @@
 #include "scheduler/node/recovery.h"
 #include "scheduler/node/replica_start.h"
 
-enum { LOOK_MS = 200, RETRY_MS = 10000 };
+enum { RETRY_MS = 10000 };
 
 struct replica_keeper {
     struct node *n;
@@ -218,6 +219,7 @@ static bool start_new(struct replica_keeper *k)
 static void look(uv_timer_t *t)
 {
     struct replica_keeper *k = t->data;
+    (void)uv_timer_start(t, look, pr_tick_in(uv_now(t->loop), PR_TICK_SLOW_MS), 0);
     struct cluster_map *map = k->n->join == NULL ? NULL : sched_join_known(k->n->join);
     pr_mono now = pr_clock_now().mono;
     /* An older record may list a replica that was deleted. One without this node is from after its removal, and the
@@ -252,7 +254,7 @@ static int on_start(struct pr_worker *w, uv_loop_t *loop, void *data)
     (void)w;
     (void)uv_timer_init(loop, &k->timer);
     k->timer.data = k;
-    (void)uv_timer_start(&k->timer, look, 0, LOOK_MS);
+    (void)uv_timer_start(&k->timer, look, 0, 0);
     return 0;
 }
 

@@ -8,6 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/base/tick/tick.h"
 #include "common/sys/choices.h"
 #include "common/sys/in_hand.h"
 #include "scheduler/shard/admin/shard_admin.h"
@@ -103,8 +104,11 @@ static void on_check(uv_check_t *c)
 static void on_second(uv_timer_t *t)
 {
     struct shard *s = t->data;
-    if (!s->failed && !thread_of(s)->stopping) /* otherwise the Raft host may be closing */
-        sched_shard_parts_second(s);
+    (void)uv_timer_start(t, on_second, pr_tick_in(uv_now(t->loop), SECOND_MS), 0);
+    if (s->failed || thread_of(s)->stopping) /* the Raft host may be closing */
+        return;
+    sched_shard_parts_second(s);
+    on_timer(t); /* so the core needs no wake-up of its own each second */
 }
 
 static void on_content(struct shard *s, struct sched_shard_post *p)
@@ -244,7 +248,7 @@ static int on_start(struct pr_worker *w, uv_loop_t *loop, void *data)
     (void)uv_prepare_init(loop, &t->prepare);
     (void)uv_check_init(loop, &t->check);
     t->timer.data = t->second.data = t->prepare.data = t->check.data = s;
-    (void)uv_timer_start(&t->second, on_second, SECOND_MS, SECOND_MS);
+    (void)uv_timer_start(&t->second, on_second, SECOND_MS, 0);
     (void)uv_prepare_start(&t->prepare, on_prepare);
     (void)uv_check_start(&t->check, on_check);
     sched_shard_update_view(s);

@@ -16,10 +16,11 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/base/tick/tick.h"
 #include "common/net/bus/bus_internal.h"
 #include "common/sys/clock.h"
 
-enum { WATCH_MS = 250, RETRY_REFUSED_MS = 1000, RETRY_ABSENT_MS = 5000, SENDERS_MAX = PR_ALLOWED_MAX + 256, GUARD_HANDLES = 2 };
+enum { RETRY_REFUSED_MS = 1000, RETRY_ABSENT_MS = 5000, SENDERS_MAX = PR_ALLOWED_MAX + 256, GUARD_HANDLES = 2 };
 
 static const int watched = ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL |
                            ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL | ZMQ_EVENT_HANDSHAKE_FAILED_AUTH | ZMQ_EVENT_DISCONNECTED;
@@ -222,7 +223,7 @@ static void on_watch(uv_timer_t *t)
     struct pr_bus *b = t->data;
     if (b->closing)
         return;
-    pr_bus_guard_drain(b);
+    (void)uv_timer_start(t, on_watch, pr_tick_in(uv_now(t->loop), PR_TICK_SLOW_MS), 0);
     if (b->named && b->state != BUS_UP)
         pr_bus_look_up(b);
     bool changed = b->secured && refresh_keys(b);
@@ -383,7 +384,7 @@ int pr_bus_guard_start(struct pr_bus *b, uv_loop_t *loop)
     pr_bus_guard_drain(b); /* its descriptor reports nothing before the first empty receive */
     b->tried_ms = pr_clock_now().mono.ms;
     if (!b->router && needs_guard(b))
-        uv_timer_start(&b->timer, on_watch, WATCH_MS, WATCH_MS);
+        uv_timer_start(&b->timer, on_watch, PR_TICK_SLOW_MS, 0);
     return 0;
 }
 

@@ -176,6 +176,11 @@ void ing_spool_tick(struct spool *sp)
     ing_spool_flush(sp);
 }
 
+bool ing_spool_may_rest(const struct spool *sp)
+{
+    return sp->book.n == 0 && pr_links_are_calm(&sp->links, pr_clock_now().mono);
+}
+
 void ing_spool_flush(struct spool *sp)
 {
     ing_uploads_flush(sp);

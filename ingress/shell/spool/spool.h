@@ -82,6 +82,8 @@ uint64_t ing_spool_quickest_us(const struct spool *sp);
 void ing_spool_flush(struct spool *sp);
 /* Call this about ten times a second: heartbeats, resends, silent nodes. */
 void ing_spool_tick(struct spool *sp);
+/* True: a slow tick is enough (common/base/tick/tick.h). */
+bool ing_spool_may_rest(const struct spool *sp);
 
 /* The shard that counts a name, and the node that leads it (ingress/cluster/rate_book.h). */
 uint32_t ing_spool_rate_shard(const struct spool *sp, struct pr_slice name);

@@ -194,7 +194,7 @@ static void look_at_time(struct raft_host *h)
     if (h->raft.state == RAFT_LEADER)
         return;
     uint64_t now = uv_now(h->loop), due = raft_timeout(&h->raft);
-    if (due > now && due - now < h->settings.heartbeat_ms)
+    if (due > now && due - now < 2ULL * h->settings.heartbeat_ms) /* ticks may be a little late */
         (void)uv_timer_start(&h->election, on_election, due - now, 0);
 }
 

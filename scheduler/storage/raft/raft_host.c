@@ -16,6 +16,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/base/tick/tick.h"
 #include "scheduler/storage/raft/raft_internal.h"
 
 enum { WATCH_MS = 1000, STALL_MS = 5000, PROBE_MS = 2 };
@@ -138,6 +139,7 @@ static void on_watch(uv_timer_t *handle)
     struct raft_host *h = handle->data;
     if (h->stopping || h->dead)
         return;
+    (void)uv_timer_start(handle, on_watch, pr_tick_in(uv_now(h->loop), WATCH_MS), 0);
     bool stalled = h->appends > 0 && uv_now(h->loop) - h->append_progress_ms > STALL_MS;
     if (stalled && !h->stall_told)
         pr_raft_host_notice(h, "no write to the log in %s has succeeded for %d seconds: the disk is full or failing",
@@ -504,7 +506,7 @@ int pr_raft_host_start(const struct raft_host_config *config, struct raft_host *
     }
     pr_raft_serve_init(h);
     uv_prepare_start(&h->prepare, on_turn);
-    uv_timer_start(&h->timer, on_watch, WATCH_MS, WATCH_MS);
+    uv_timer_start(&h->timer, on_watch, WATCH_MS, 0);
     pr_raft_host_wake(h);
     *ret_host = h;
     return 0;

@@ -74,7 +74,7 @@ static bool is_repetition(struct raft_host *h, const struct raft_message *m)
     const struct raft_append_entries *a = &m->append_entries;
     const struct raft_peer *p = m->type == RAFT_APPEND_ENTRIES ? pr_raft_net_peer(h, m->server_id) : NULL;
     return p != NULL && p->asked_index == a->prev_log_index && (a->n_entries == 0 || p->waits) &&
-           uv_now(h->loop) - p->asked_ms < h->settings.heartbeat_ms / 2;
+           uv_now(h->loop) - p->asked_ms < h->settings.heartbeat_ms / 3;
 }
 
 static void note_sent(struct raft_host *h, const struct raft_message *m)
@@ -109,7 +109,7 @@ static bool leave_out_given(struct raft_host *h, struct raft_message *m)
     a->prev_log_term = a->entries[skip - 1].term;
     a->entries += skip;
     a->n_entries -= skip;
-    return a->n_entries > 0 || uv_now(h->loop) - p->asked_ms >= h->settings.heartbeat_ms / 2;
+    return a->n_entries > 0 || uv_now(h->loop) - p->asked_ms >= h->settings.heartbeat_ms / 3;
 }
 
 static void forget_large(struct raft_host *h)

@@ -1,6 +1,8 @@
 /* raft_settings.c - the default settings of a host. */
 #include "scheduler/storage/raft/raft_host.h"
 
+#include "common/base/tick/tick.h"
+
 #define MB (1024ULL * 1024)
 
 void pr_raft_host_settings_default(struct raft_host_settings *s)
@@ -8,7 +10,7 @@ void pr_raft_host_settings_default(struct raft_host_settings *s)
     *s = (struct raft_host_settings){
         .node_id = 1,
         .election_timeout_ms = 1000,
-        .heartbeat_ms = 200,
+        .heartbeat_ms = PR_TICK_SLOW_MS,
         .segment_bytes = 8 * MB,
         .max_inflight = 32,
         .disk_retry_ms = 1000,

@@ -91,6 +91,7 @@ struct disk {
     uv_timer_t timer;
     unsigned handles; /* open handles */
     raft_io_tick_cb tick;
+    unsigned tick_ms;
     raft_io_recv_cb recv;
     raft_io_close_cb on_closed;
     bool closing, error_told;

@@ -8,6 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "common/base/tick/tick.h"
 #include "scheduler/storage/raftlog/disk_internal.h"
 
 struct disk *pr_disk_new(const struct disk_config *config)
@@ -293,6 +294,7 @@ static int disk_init(struct raft_io *io, raft_id id, const char *address)
 static void on_tick(uv_timer_t *timer)
 {
     struct disk *d = timer->data;
+    (void)uv_timer_start(timer, on_tick, pr_tick_in(uv_now(timer->loop), d->tick_ms), 0);
     look_at_volume(d);
     d->tick(d->io);
 }
@@ -304,9 +306,10 @@ static int disk_start(struct raft_io *io, unsigned msecs, raft_io_tick_cb tick, 
     if (rv != 0)
         return rv;
     d->tick = tick;
+    d->tick_ms = msecs;
     d->recv = recv; /* never called here: raft_net.c passes received messages to libraft. Set for use in a debugger */
     look_at_volume(d);
-    return uv_timer_start(&d->timer, on_tick, msecs, msecs) == 0 ? 0 : RAFT_IOERR;
+    return uv_timer_start(&d->timer, on_tick, pr_tick_in(uv_now(d->config.loop), msecs), 0) == 0 ? 0 : RAFT_IOERR;
 }
 
 static void on_handle_closed(uv_handle_t *handle)
