@@ -160,18 +160,30 @@ static bool receive_one(struct pr_bus *b)
     pr_unreachable();
 }
 
+void pr_bus_enter(struct pr_bus *b)
+{
+    if (b->shared != NULL)
+        pthread_mutex_lock(b->shared);
+}
+
+void pr_bus_leave(struct pr_bus *b)
+{
+    if (b->shared != NULL)
+        pthread_mutex_unlock(b->shared);
+}
+
 static void pr_bus_drain(struct pr_bus *b)
 {
+    pr_bus_enter(b);
     pr_assert(!b->draining);
     b->draining = true;
-    if (b->secured) {
+    if (b->secured)
         b->now_ms = pr_clock_now().mono.ms;
-        pr_bus_guard_drain(b);
-    }
     bool more = true;
     for (unsigned n = 0; more && !b->closing && n < TURN_MESSAGES; n++)
         more = receive_one(b);
     b->draining = false;
+    pr_bus_leave(b);
     if (b->closing)
         return;
     if (more)
@@ -257,7 +269,7 @@ static int send_all(struct pr_bus *b, struct pr_slice peer, struct pr_slice head
         (void)zmq_msg_close(payload);
     if (rc == 0)
         b->counts.sent++;
-    if (!b->draining) /* a running drain ends with an empty receive anyway */
+    if (!b->draining && b->shared == NULL) /* a running drain ends with an empty receive anyway */
         uv_idle_start(&b->idle, pr_bus_on_idle);
     return rc;
 }

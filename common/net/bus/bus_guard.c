@@ -138,10 +138,8 @@ static void on_event(struct pr_bus *b, uint16_t event, uint32_t value)
 }
 
 /* Two frames: event (16 bits) and value (32 bits) in host order, then the endpoint. */
-void pr_bus_guard_drain(struct pr_bus *b)
+static void drain_monitor(struct pr_bus *b)
 {
-    if (b->monitor == NULL)
-        return;
     for (;;) {
         struct {
             uint8_t bytes[6];
@@ -167,7 +165,7 @@ static void on_monitor(uv_poll_t *h, int status, int events)
 {
     (void)status;
     (void)events;
-    pr_bus_guard_drain(h->data);
+    drain_monitor(h->data);
 }
 
 int pr_bus_guard_monitor(struct pr_bus *b)
@@ -224,6 +222,7 @@ static void on_watch(uv_timer_t *t)
     if (b->closing)
         return;
     (void)uv_timer_start(t, on_watch, pr_tick_in(uv_now(t->loop), PR_TICK_SLOW_MS), 0);
+    pr_bus_enter(b);
     if (b->named && b->state != BUS_UP)
         pr_bus_look_up(b);
     bool changed = b->secured && refresh_keys(b);
@@ -231,6 +230,7 @@ static void on_watch(uv_timer_t *t)
     if (changed || (b->state == BUS_REFUSED && waited >= RETRY_REFUSED_MS) ||
         (b->secured && b->state == BUS_CONNECTING && waited >= RETRY_ABSENT_MS))
         pr_bus_connect_anew(b);
+    pr_bus_leave(b);
 }
 
 /* --- senders --- */
@@ -381,7 +381,7 @@ int pr_bus_guard_start(struct pr_bus *b, uv_loop_t *loop)
     b->guarded = true;
     b->monitor_poll.data = b->timer.data = b;
     uv_poll_start(&b->monitor_poll, UV_READABLE, on_monitor);
-    pr_bus_guard_drain(b); /* its descriptor reports nothing before the first empty receive */
+    drain_monitor(b); /* its descriptor reports nothing before the first empty receive */
     b->tried_ms = pr_clock_now().mono.ms;
     if (!b->router && needs_guard(b))
         uv_timer_start(&b->timer, on_watch, PR_TICK_SLOW_MS, 0);

@@ -116,6 +116,8 @@ struct bus_options {
     uint64_t frame_max;        /* bytes; PR_BUS_MSG_MAX */
     int unacknowledged_ms;     /* a connection whose data has waited so long for TCP's acknowledgement ends */
     int reconnect_ms, reconnect_max_ms;
+    /* Of a DEALER that expects no messages: any thread that holds this lock may send. The loop holds it in on_msg. */
+    pthread_mutex_t *shared;
     pr_bus_recv_fn on_msg;
     void *data;
 };
@@ -131,6 +133,7 @@ struct bus_sender {
 struct pr_bus {
     struct pr_bus_ctx *ctx;
     void *socket;
+    pthread_mutex_t *shared; /* see bus_options */
     bool router, draining, closing, secured, guarded /* guarded: the watchdog's handles are open */;
     uv_poll_t poll;
     uv_idle_t idle;
@@ -167,6 +170,9 @@ struct pr_bus {
 
 PR_MUST_USE int pr_bus_open(struct pr_bus_ctx *c, uv_loop_t *loop, const struct bus_options *o, struct pr_bus **ret,
                             char **reterr_text);
+/* Around what the loop does with the socket. */
+void pr_bus_enter(struct pr_bus *b);
+void pr_bus_leave(struct pr_bus *b);
 void pr_bus_on_poll(uv_poll_t *h, int status, int events);
 void pr_bus_on_idle(uv_idle_t *h);
 /* One of its handles or requests is over; the last one frees it. */
@@ -186,7 +192,6 @@ PR_MUST_USE int pr_bus_guard_options(struct pr_bus *b, const struct bus_options 
 /* Starts the monitor. Call it before the socket binds or connects, so that no event is missed. */
 PR_MUST_USE int pr_bus_guard_monitor(struct pr_bus *b);
 PR_MUST_USE int pr_bus_guard_start(struct pr_bus *b, uv_loop_t *loop);
-void pr_bus_guard_drain(struct pr_bus *b);
 void pr_bus_connect_anew(struct pr_bus *b);
 /* May this message pass? If not, it is counted and reported. */
 bool pr_bus_guard_admits(struct pr_bus *b, struct pr_bus_msg *m);

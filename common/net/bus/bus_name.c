@@ -115,8 +115,10 @@ static void on_found(uv_getaddrinfo_t *r, int status, struct addrinfo *list)
     pthread_mutex_unlock(&b->ctx->lock);
     uv_freeaddrinfo(list);
     b->looking = false;
+    pr_bus_enter(b);
     if (!b->closing && b->state != BUS_UP)
         choose(b, &found);
+    pr_bus_leave(b);
     pr_bus_release(b);
 }
 

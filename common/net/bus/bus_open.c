@@ -217,6 +217,7 @@ int pr_bus_open(struct pr_bus_ctx *c, uv_loop_t *loop, const struct bus_options 
     b->router = o->identity.len == 0;
     b->on_msg = o->on_msg;
     b->data = o->data;
+    b->shared = o->shared;
     b->address = pr_strdup(o->address);
     b->named = !b->router && pr_bus_has_name(o->address);
     int rc = prepare(b, o, &why);

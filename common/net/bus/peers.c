@@ -1,8 +1,8 @@
 /* peers.c - connections ("lanes") to the other schedulers.
  *
  * The way of a frame: the sending thread copies it once, after a record of the account that its bytes count against,
- * and queues it under the lock. The loop passes it to the DEALER of its lane. ZeroMQ's thread frees it, which releases
- * the bytes from the account. A frame that cannot be sent is freed by the same function. */
+ * and passes it to the DEALER of its lane. ZeroMQ's thread frees it, which releases the bytes from the account. A frame
+ * that cannot be sent is freed by the same function. */
 #include "common/net/bus/peers.h"
 
 #include <inttypes.h>
@@ -34,12 +34,7 @@ struct account {
 };
 
 struct frame {
-    struct pr_list link;
     struct account *account;
-    uint64_t to;
-    uint32_t generation;
-    uint32_t shard;
-    enum pr_peer_channel channel;
     size_t len;
     struct pr_shared *shared; /* has the octets, if they are not in `bytes` */
     char *start;              /* of the octets: the sending thread need not read `shared`, which another may free later */
@@ -59,18 +54,18 @@ struct peer {
 struct pr_peers {
     struct pr_peers_options o;
     uv_loop_t *loop;
-    uv_async_t wake;
     struct pr_bus *router;
     uint64_t instance;
-    unsigned lanes_made, open; /* sockets and handles not yet closed */
+    unsigned lanes_made, open; /* sockets not yet closed */
     bool closing;              /* used by the loop only */
     void (*on_closed)(void *data);
     void *on_closed_data;
+    pthread_mutex_t sending; /* for the lanes' sockets and `header`, and to change by_id; taken before `lock` */
+    struct pr_buf header;
     pthread_mutex_t lock;
     /* Under lock. Only the loop changes these, so it may read them without the lock. */
     uint64_t cluster_id, self;
     struct pr_map by_id; /* Raft id -> struct peer */
-    struct pr_list queue;
     bool closed;
     struct pr_peers_counts counts;
 };
@@ -139,68 +134,20 @@ static struct account *reserve(struct pr_peers *p, uint64_t to, enum pr_peer_cha
     return a;
 }
 
-static void queue_frame(struct pr_peers *p, uint32_t generation, uint64_t to, enum pr_peer_channel channel, uint32_t shard,
-                        struct pr_slice frame, struct pr_shared *shared)
+/* The caller holds `sending`. */
+static void give_frame(struct pr_peers *p, struct frame *f, const struct peers_header *h)
 {
-    pthread_mutex_lock(&p->lock);
-    struct account *a = reserve(p, (uint32_t)to, channel, frame.len);
-    pthread_mutex_unlock(&p->lock);
-    if (a == NULL)
-        return;
-    struct frame *f = pr_malloc(sizeof *f + (shared == NULL ? frame.len : 0));
-    *f = (struct frame){.account = a, .generation = generation, .to = to, .shard = shard, .channel = channel, .len = frame.len};
-    if (shared == NULL)
-        memcpy(f->bytes, frame.ptr, frame.len);
-    else
-        f->shared = pr_shared_ref(shared);
-    f->start = shared == NULL ? f->bytes : pr_shared_view(shared).ptr;
-    pthread_mutex_lock(&p->lock);
-    bool wake = !p->closed && pr_list_empty(&p->queue);
-    bool taken = !p->closed;
-    if (taken)
-        pr_list_push_back(&p->queue, &f->link);
-    if (wake)
-        (void)uv_async_send(&p->wake); /* under the lock, because the handle is closed only under the lock */
-    pthread_mutex_unlock(&p->lock);
-    if (!taken)
-        frame_free(f->start, f);
-}
-
-void pr_peers_send(struct pr_peers *p, uint64_t to, enum pr_peer_channel channel, uint32_t shard, struct pr_slice frame)
-{
-    queue_frame(p, 0, to, channel, shard, frame, NULL);
-}
-
-void pr_peers_send_as(struct pr_peers *p, uint32_t generation, uint64_t to, enum pr_peer_channel channel, uint32_t shard,
-                      struct pr_slice frame)
-{
-    queue_frame(p, generation, to, channel, shard, frame, NULL);
-}
-
-void pr_peers_share(struct pr_peers *p, uint32_t generation, uint64_t to, uint32_t shard, struct pr_shared *frame)
-{
-    queue_frame(p, generation, to, PR_PEER_RAFT, shard, frame->bytes, frame);
-}
-
-static void send_frame(struct pr_peers *p, struct frame *f, struct pr_buf *header)
-{
-    struct peer *peer = pr_map_get(&p->by_id, (uint32_t)f->to);
-    struct pr_bus *lane = peer == NULL ? NULL : peer->lanes[f->channel];
+    const struct peer *peer = pr_map_get(&p->by_id, (uint32_t)h->to);
+    struct pr_bus *lane = peer == NULL ? NULL : peer->lanes[h->channel];
     size_t len = f->len;
     if (lane == NULL) {
         frame_free(f->start, f);
         count_drop(p, peer == NULL ? PR_PEER_DROP_UNKNOWN : PR_PEER_DROP_NOT_CONNECTED);
         return;
     }
-    pr_buf_clear(header);
-    const struct peers_header h = {.channel = (uint8_t)f->channel,
-                                   .cluster_id = p->cluster_id,
-                                   .shard = f->shard,
-                                   .from = (uint64_t)f->generation << 32 | p->self,
-                                   .to = f->to,
-                                   .level = p->o.feature_level};
-    pr_peers_header_encode(&h, header);
-    if (pr_bus_send_given(lane, pr_buf_slice(header), f->start, len, frame_free, f) != 0) {
+    pr_buf_clear(&p->header);
+    pr_peers_header_encode(h, &p->header);
+    if (pr_bus_send_given(lane, pr_buf_slice(&p->header), f->start, len, frame_free, f) != 0) {
         count_drop(p, PR_PEER_DROP_NOT_CONNECTED);
         return;
     }
@@ -210,29 +157,46 @@ static void send_frame(struct pr_peers *p, struct frame *f, struct pr_buf *heade
     pthread_mutex_unlock(&p->lock);
 }
 
-static void flush(struct pr_peers *p)
+static void send_frame(struct pr_peers *p, uint32_t generation, uint64_t to, enum pr_peer_channel channel, uint32_t shard,
+                       struct pr_slice frame, struct pr_shared *shared)
 {
-    struct pr_list mine, *it, *tmp;
-    struct pr_buf header = {0};
-    pr_list_init(&mine);
     pthread_mutex_lock(&p->lock);
-    pr_list_foreach(it, tmp, &p->queue) {
-        pr_list_remove(it);
-        pr_list_push_back(&mine, it);
-    }
+    struct account *a = reserve(p, (uint32_t)to, channel, frame.len);
+    const struct peers_header h = {.channel = (uint8_t)channel,
+                                   .cluster_id = p->cluster_id,
+                                   .shard = shard,
+                                   .from = (uint64_t)generation << 32 | p->self,
+                                   .to = to,
+                                   .level = p->o.feature_level};
     pthread_mutex_unlock(&p->lock);
-    pr_list_foreach(it, tmp, &mine) {
-        pr_list_remove(it);
-        send_frame(p, pr_list_entry(it, struct frame, link), &header);
-    }
-    pr_buf_fini(&header);
+    if (a == NULL)
+        return;
+    struct frame *f = pr_malloc(sizeof *f + (shared == NULL ? frame.len : 0));
+    *f = (struct frame){.account = a, .len = frame.len};
+    if (shared == NULL)
+        memcpy(f->bytes, frame.ptr, frame.len);
+    else
+        f->shared = pr_shared_ref(shared);
+    f->start = shared == NULL ? f->bytes : pr_shared_view(shared).ptr;
+    pthread_mutex_lock(&p->sending);
+    give_frame(p, f, &h);
+    pthread_mutex_unlock(&p->sending);
 }
 
-static void on_wake(uv_async_t *h)
+void pr_peers_send(struct pr_peers *p, uint64_t to, enum pr_peer_channel channel, uint32_t shard, struct pr_slice frame)
 {
-    struct pr_peers *p = h->data;
-    if (!p->closing)
-        flush(p);
+    send_frame(p, 0, to, channel, shard, frame, NULL);
+}
+
+void pr_peers_send_as(struct pr_peers *p, uint32_t generation, uint64_t to, enum pr_peer_channel channel, uint32_t shard,
+                      struct pr_slice frame)
+{
+    send_frame(p, generation, to, channel, shard, frame, NULL);
+}
+
+void pr_peers_share(struct pr_peers *p, uint32_t generation, uint64_t to, uint32_t shard, struct pr_shared *frame)
+{
+    send_frame(p, generation, to, PR_PEER_RAFT, shard, frame->bytes, frame);
 }
 
 /* --- receiving --- */
@@ -330,6 +294,8 @@ static void maybe_closed(struct pr_peers *p)
     if (p->open > 0)
         return;
     pr_map_fini(&p->by_id);
+    pr_buf_fini(&p->header);
+    (void)pthread_mutex_destroy(&p->sending);
     (void)pthread_mutex_destroy(&p->lock);
     if (p->on_closed != NULL)
         p->on_closed(p->on_closed_data);
@@ -373,6 +339,7 @@ static void open_lane(struct pr_peers *p, struct peer *peer, enum pr_peer_channe
                                   .unacknowledged_ms = UNACKNOWLEDGED_MS,
                                   .reconnect_ms = RECONNECT_MS,
                                   .reconnect_max_ms = RECONNECT_MAX_MS,
+                                  .shared = &p->sending,
                                   .on_msg = on_unasked,
                                   .data = p};
     if (pr_bus_open(p->o.ctx, p->loop, &o, &peer->lanes[channel], &text) == 0)
@@ -396,8 +363,13 @@ static bool same_peer(const struct peer *a, const struct pr_peer *b)
 }
 
 /* Closes its lanes; ZeroMQ frees what they have queued. */
-static void peer_free(struct pr_peers *p, struct peer *peer)
+static void peer_remove(struct pr_peers *p, struct peer *peer)
 {
+    pthread_mutex_lock(&p->sending);
+    pthread_mutex_lock(&p->lock);
+    (void)pr_map_del(&p->by_id, peer->id);
+    pthread_mutex_unlock(&p->lock);
+    pthread_mutex_unlock(&p->sending);
     for (unsigned i = 0; i < PR_PEER_CHANNEL_NR; i++) {
         if (peer->lanes[i] != NULL)
             pr_bus_close(peer->lanes[i], on_one_closed, p);
@@ -451,20 +423,14 @@ static void admit(struct pr_peers *p, const struct pr_peer *list, size_t n)
 static void drop_others(struct pr_peers *p)
 {
     size_t it = 0;
-    for (struct peer *peer; (peer = pr_map_next(&p->by_id, &it, NULL)) != NULL;) {
-        if (peer->listed)
-            continue;
-        pthread_mutex_lock(&p->lock);
-        (void)pr_map_del(&p->by_id, peer->id);
-        pthread_mutex_unlock(&p->lock);
-        peer_free(p, peer);
-    }
+    for (struct peer *peer; (peer = pr_map_next(&p->by_id, &it, NULL)) != NULL;)
+        if (!peer->listed)
+            peer_remove(p, peer);
 }
 
 void pr_peers_set(struct pr_peers *p, uint64_t cluster_id, uint64_t self, const struct pr_peer *list, size_t n)
 {
     pr_assert(n <= PR_PEERS_MAX && !p->closing);
-    flush(p); /* sends the queue under the ids that it was filled with */
     pthread_mutex_lock(&p->lock);
     p->cluster_id = cluster_id;
     p->self = self;
@@ -485,10 +451,12 @@ void pr_peers_set(struct pr_peers *p, uint64_t cluster_id, uint64_t self, const 
         struct peer *peer = pr_map_get(&p->by_id, list[i].id);
         if (peer == NULL)
             peer = peer_new(p, &list[i]);
+        pthread_mutex_lock(&p->sending);
         pthread_mutex_lock(&p->lock);
         peer->refused = list[i].refused;
         (void)pr_map_put(&p->by_id, peer->id, peer);
         pthread_mutex_unlock(&p->lock);
+        pthread_mutex_unlock(&p->sending);
     }
 }
 
@@ -515,11 +483,9 @@ int pr_peers_new(uv_loop_t *loop, const struct pr_peers_options *o, struct pr_pe
     rc = pthread_mutex_init(&p->lock, NULL);
     pr_assert(rc == 0);
     pr_map_init(&p->by_id, 0);
-    pr_list_init(&p->queue);
-    rc = uv_async_init(loop, &p->wake, on_wake);
+    rc = pthread_mutex_init(&p->sending, NULL);
     pr_assert(rc == 0);
-    p->wake.data = p;
-    p->open = 2;
+    p->open = 1;
     *ret = p;
     return 0;
 }
@@ -545,30 +511,18 @@ void pr_peers_count(struct pr_peers *p, struct pr_peers_counts *ret)
     pthread_mutex_unlock(&p->lock);
 }
 
-static void on_wake_closed(uv_handle_t *h)
-{
-    on_one_closed(h->data);
-}
-
 void pr_peers_close(struct pr_peers *p, void (*on_closed)(void *data), void *data)
 {
     size_t it = 0;
     if (p->closing)
         return;
-    flush(p);
     pthread_mutex_lock(&p->lock);
     p->closed = true;
     pthread_mutex_unlock(&p->lock);
-    flush(p); /* sends frames that were queued in between */
     p->on_closed = on_closed;
     p->on_closed_data = data;
-    for (struct peer *peer; (peer = pr_map_next(&p->by_id, &it, NULL)) != NULL;) {
-        pthread_mutex_lock(&p->lock);
-        (void)pr_map_del(&p->by_id, peer->id);
-        pthread_mutex_unlock(&p->lock);
-        peer_free(p, peer);
-    }
+    for (struct peer *peer; (peer = pr_map_next(&p->by_id, &it, NULL)) != NULL;)
+        peer_remove(p, peer);
     p->closing = true;
     pr_bus_close(p->router, on_one_closed, p);
-    uv_close((uv_handle_t *)&p->wake, on_wake_closed);
 }

@@ -291,6 +291,34 @@ static void test_order_and_size(void **state)
     end(&all);
 }
 
+/* A frame whose release holds up ZeroMQ's thread. */
+struct plug {
+    struct pr_shared shared;
+    pthread_t test;
+    atomic_bool released, holds, pulled;
+};
+
+static void release_plug(struct pr_shared *shared)
+{
+    struct plug *p = pr_container_of(shared, struct plug, shared);
+    p->holds = !pthread_equal(p->test, pthread_self());
+    p->released = true;
+    while (p->holds && !p->pulled)
+        (void)usleep(1000);
+    p->holds = false;
+}
+
+static void stop_zeromq(struct nodes *all, struct node *from, const struct node *to, struct plug *p)
+{
+    while (!p->holds) {
+        p->released = false;
+        pr_shared_init(&p->shared, PR_SLICE_LIT("plug"), release_plug);
+        pr_peers_share(from->peers, 0, to->id, 0, &p->shared);
+        pr_shared_unref(&p->shared);
+        RUN_UNTIL(&all->loop, p->released);
+    }
+}
+
 static void test_absent_and_full(void **state)
 {
     const bool secured = *(const bool *)*state;
@@ -303,7 +331,10 @@ static void test_absent_and_full(void **state)
     RUN_UNTIL(&all.loop, counts_of(a).queued_bytes == 0);
     pr_peers_send(a->peers, 99, PR_PEER_RAFT, 0, PR_SLICE_LIT("to nobody"));
     assert_int_equal(counts_of(a).dropped[PR_PEER_DROP_UNKNOWN], 1);
-    /* The account is full before the loop has had its turn. */
+    /* The account is full before ZeroMQ has had its turn. */
+    struct plug plug = {.test = pthread_self()};
+    deliver_one(a, &all.node[2], PR_PEER_RAFT, "connected");
+    stop_zeromq(&all, a, &all.node[2], &plug);
     struct pr_buf block = {0};
     size_t size = 9 << 20;
     memset(pr_buf_reserve(&block, size), 'z', size);
@@ -312,7 +343,8 @@ static void test_absent_and_full(void **state)
         pr_peers_send(a->peers, all.node[2].id, PR_PEER_RAFT, 0, pr_buf_slice(&block));
     assert_int_equal(counts_of(a).dropped[PR_PEER_DROP_FULL], 3);
     assert_true(counts_of(a).queued_bytes <= 64u << 20);
-    RUN_UNTIL(&all.loop, counts_of(a).queued_bytes == 0);
+    plug.pulled = true;
+    RUN_UNTIL(&all.loop, !plug.holds && counts_of(a).queued_bytes == 0);
     pr_buf_fini(&block);
     /* It is back, with what it had before. */
     open_node(&all, b);
