@@ -12,6 +12,7 @@
 
 enum { LIMIT = 1000, SCAN_MAX = 50000 /* events of a shard for one request */ };
 enum { SHARE_MIN = 100, SHARES = 4 }; /* many shards together offer only so many times the limit */
+enum { PORTIONS = 16 };               /* of the limit, for a shard that can be asked again at little cost */
 
 struct wish {
     struct node *node;
@@ -22,6 +23,8 @@ struct wish {
     struct log_filter filter;
     bool explain;
     bool in_order; /* no later page has an older event, unless it is written later */
+    bool pages;    /* we write the page, and not another node */
+    struct pr_bits here; /* the shards that we have read ourselves */
 };
 
 /* ---- what one shard has to offer ---- */
@@ -79,15 +82,19 @@ static int offer(struct offering *o, struct pr_buf *out)
 
 static int make_offers(void *data, const struct pr_bits *shards, struct pr_buf *out)
 {
-    const struct wish *w = data;
+    struct wish *w = data;
     struct pr_replies *rules = sched_api_rules(w->node);
     struct offering o = {.wish = w, .rules = rules, .share = w->limit};
     int failure = 0;
     if (sched_node_has_places(w->node))
         o.share = PR_MIN(w->limit, PR_MAX((uint32_t)SHARE_MIN, SHARES * w->limit / w->at.n));
+    if (w->pages)
+        o.share = PR_MIN(o.share, PR_MAX((uint32_t)SHARE_MIN, w->limit / PORTIONS));
     for (o.shard = 0; o.shard < WIRE_SHARDS_MAX; o.shard++) {
         int rc = pr_bits_has(shards, o.shard) ? offer(&o, out) : 0;
         failure = rc != 0 ? rc : failure;
+        if (rc == 0 && pr_bits_has(shards, o.shard))
+            pr_bits_add(&w->here, o.shard);
     }
     pr_buf_fini(&o.json);
     pr_buf_fini(&o.items);
@@ -101,7 +108,34 @@ struct offer {
     uint64_t numbers[OFFER_NR];
     struct log_item next;
     struct pr_slice rest;
+    struct pr_buf refill;
 };
+
+/* Replaces an offer that has been used up by the shard's next one. So few events are formatted that the page has no room for. */
+static void refill(const struct wish *w, uint32_t shard, struct offer *o)
+{
+    if (o->numbers[OFFER_CUT] == 0 || !pr_bits_has(&w->here, shard) || o->numbers[OFFER_RESUME] - o->numbers[OFFER_FROM] >= SCAN_MAX)
+        return;
+    struct wish rest = *w;
+    struct pr_bits only = {0};
+    uint64_t numbers[OFFER_NR];
+    pr_bits_add(&only, shard);
+    rest.at.next[shard] = o->numbers[OFFER_RESUME];
+    pr_buf_clear(&o->refill);
+    if (make_offers(&rest, &only, &o->refill) != 0)
+        return;
+    o->rest = sched_log_part_open(pr_slice_from(pr_buf_slice(&o->refill), LOG_PART_HEAD), numbers, OFFER_NR);
+    o->next = sched_log_item_next(&o->rest);
+    o->numbers[OFFER_MISSED] += numbers[OFFER_MISSED];
+    for (unsigned i = OFFER_RESUME; i <= OFFER_CUT; i++)
+        o->numbers[i] = numbers[i];
+}
+
+/* True: the shard may have an event that belongs before those of the others. */
+static bool holds_up(const struct wish *w, const struct offer *o)
+{
+    return o->next.number == 0 && o->numbers[w->in_order ? OFFER_MORE : OFFER_CUT] != 0;
+}
 
 static struct offer *oldest_of(struct offer *offers, uint32_t n)
 {
@@ -121,15 +155,15 @@ static void write_page(struct wish *w, const struct pr_http_request *req, const 
         offers[i].rest = sched_log_part_open(parts->of[i], offers[i].numbers, OFFER_NR);
         offers[i].next = sched_log_item_next(&offers[i].rest);
     }
-    for (o = offers; w->in_order && o < offers + w->at.n; o++) {
-        o->numbers[OFFER_CUT] |= o->numbers[OFFER_MORE];
-        cut = cut || (o->next.number == 0 && o->numbers[OFFER_CUT] != 0);
-    }
+    for (o = offers; o < offers + w->at.n; o++)
+        cut = cut || holds_up(w, o);
     pr_json(out, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("events"));
     for (uint32_t i = 0; i < w->limit && !cut && (o = oldest_of(offers, w->at.n)) != NULL; i++) {
         pr_json(out, J_IF(i > 0, J_BREAK), J_RAW(NULL, o->next.json));
         o->next = sched_log_item_next(&o->rest);
-        cut = o->next.number == 0 && o->numbers[OFFER_CUT] != 0;
+        if (o->next.number == 0 && i + 1 < w->limit)
+            refill(w, (uint32_t)(o - offers), o);
+        cut = holds_up(w, o);
     }
     for (uint32_t i = 0; i < w->at.n; i++) {
         o = &offers[i];
@@ -139,6 +173,7 @@ static void write_page(struct wish *w, const struct pr_http_request *req, const 
         behind = behind || o->numbers[OFFER_BEHIND] != 0;
         missed += o->numbers[OFFER_MISSED];
         whole_ms = PR_MAX(whole_ms, o->numbers[OFFER_WHOLE_MS]);
+        pr_buf_fini(&o->refill);
     }
     pr_json(out, J_CLOSE_ARRAY);
     size_t position = pr_json_begin_string(out, "position");
@@ -233,6 +268,7 @@ void sched_api_log(void *data, const struct pr_http_request *req, struct pr_http
     struct log_parts parts;
     if (!sched_api_has_log(n, out) || !read_filter(req, &w, out) || !read_position(req, &w, out) || sched_log_parts_serve(n, req, reader, out))
         return;
+    w.pages = true;
     int rc = sched_log_parts_read(n, req, (struct pr_slice){0}, reader, sched_log_shards_below(w.at.n), &parts);
     if (rc == 0)
         write_page(&w, req, &parts, &out->body);

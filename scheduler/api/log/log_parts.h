@@ -14,6 +14,7 @@ struct log_reader {
     void *data;
 };
 void sched_log_part_add(uint32_t shard, const uint64_t *numbers, size_t n, struct pr_slice rest, struct pr_buf *out);
+enum { LOG_PART_HEAD = 8 }; /* octets of its shard and length, before the part itself */
 /* Returns the rest. */
 struct pr_slice sched_log_part_open(struct pr_slice part, uint64_t *ret_numbers, size_t n);
 

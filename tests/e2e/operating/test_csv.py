@@ -89,6 +89,17 @@ def test_every_list_of_the_command(site):
     assert cli.run("events", "list", "--follow", "-o", "csv").returncode == 2
 
 
+def test_a_long_page_of_events_is_full_and_like_short_ones(site):
+    """A shard gives its events for a long page in several portions."""
+    api, short, position = Customers(site), [], "oldest"
+    while len(short) < 1000:
+        page = api.do("GET", f"log?limit=50&position={position}")
+        assert page["events"]
+        short, position = short + page["events"], page["position"]
+    page = api.do("GET", "log?limit=1000")
+    assert (page["events"], page["position"], page["more"]) == (short, position, True)
+
+
 @pytest.mark.skipif(chromium() is None, reason="no chromium: deploy/install-deps.sh test-all")
 def test_every_list_of_the_dashboard(site):
     export_all = """(async () => {
