@@ -19,6 +19,7 @@ WORDS = [
     (r"\balloca\b", CODE, "", "the stack is not sized by input"),
     (r"\b(malloc|calloc|realloc|strdup|strndup)\s*\(", CODE, "common ingress scheduler deliverer",
      "the allocator is pr_malloc and friends"),
+    (r"\bjson_load(s|b|fd|_file|_callback)\b", CODE, "common ingress scheduler deliverer deploy", "read JSON with pr_tree_read"),
     (r"#\s*define\s+NDEBUG\b", CODE, "", "assertions are part of the program"),
     (r"[-/]DNDEBUG\b", (".txt", ".cmake", ".json", ".sh"), "", "assertions are part of the program"),
     (r"\btime\.sleep\b", (".py",), "tests/e2e", "wait on a condition with a deadline (harness.wait)"),
@@ -32,6 +33,7 @@ JSON_PIECE = re.compile(r"""^"(?:%[sc]|\\n|[][{}, ])*(?:\\"[\w$-]+\\"|'[\w$-]+')
 # path -> patterns' words that are right there, with the reason.
 EXCEPTIONS = {
     "common/base/alloc.c": {"malloc": "the allocator itself", "calloc": "", "realloc": ""},
+    "common/json/read.c": {"json_loadb": "words the errors"},
     "CMakeLists.txt": {"-DNDEBUG": "strips it from CMake's own flags"},
     "tests/e2e/harness/wait.py": {"time.sleep": "the poll of wait_until"},
     "tests/e2e/harness/idle.py": {"time.sleep": "the poll for busy threads"},

@@ -7,6 +7,7 @@
 #include "common/conf/load.h"
 #include "common/conf/parse/value.h"
 #include "common/conf/receiving/virtual.h"
+#include "common/json/read.h"
 #include "common/mail/rewrite/rewrite.h"
 #include "deploy/cli/migrate/migration.h"
 #include "deploy/cli/migrate/postfix/cf.h"
@@ -134,7 +135,7 @@ static json_t *settings_of(const struct pr_config *c, unsigned flags)
 {
     struct pr_buf b = {0};
     pr_config_show(c, flags | PR_CONF_SHOW_JSON, &b);
-    json_t *settings = json_loadb(b.ptr, b.len, 0, NULL);
+    json_t *settings = pr_tree_read(pr_buf_slice(&b), 0, NULL);
     pr_buf_fini(&b);
     return settings;
 }
