@@ -11,10 +11,29 @@ static inline void encode_group(const unsigned char *p, char *to)
     memcpy(to, digits, sizeof digits);
 }
 
+/* Encodes twelve octets, and reads fourteen. For little-endian processors. */
+static inline void encode_four_groups(const char *p, char *to)
+{
+    typedef uint64_t halves __attribute__((vector_size(16)));
+    typedef uint32_t groups __attribute__((vector_size(16)));
+    uint64_t first, second;
+    memcpy(&first, p, sizeof first);
+    memcpy(&second, p + 6, sizeof second);
+    halves h = {__builtin_bswap64(first), __builtin_bswap64(second)};
+    groups g = (groups)(h >> 40 | (h << 16 & 0xffffff00000000));
+    pr_octets v = (pr_octets)(g >> 18 | (g >> 4 & 0x3f00) | (g << 10 & 0x3f0000) | (g << 24 & 0x3f000000));
+    /* Each range of the alphabet adds its distance from the end of the one before. */
+    v += 'A' + ((v > 25) & ('a' - 'Z' - 1)) + ((v > 51) & ('0' - 'z' - 1)) + ((v > 61) & ('+' - '9' - 1)) +
+         ((v > 62) & ('/' - '+' - 1));
+    memcpy(to, &v, sizeof v);
+}
+
 void pr_mail_base64_encode(struct pr_slice in, struct pr_buf *out)
 {
     size_t len = (in.len + 2) / 3 * 4, i = 0;
     char *to = pr_buf_reserve(out, len);
+    for (; __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__ && in.len - i >= 14; i += 12, to += 16)
+        encode_four_groups(in.ptr + i, to);
     for (; in.len - i >= 3; i += 3, to += 4)
         encode_group((const unsigned char *)in.ptr + i, to);
     if (i < in.len) {

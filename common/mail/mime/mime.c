@@ -292,7 +292,7 @@ static inline pr_octets is_not_literal(pr_octets c) { return (c < ' ') | (c > '~
 /* How many octets stand for themselves wherever they are, except at the beginning of a line. */
 static size_t literal_run(struct pr_slice s, size_t most)
 {
-    size_t n = s.len == 0 || (signed char)s.ptr[0] < ' ' ? 0 : pr_run(s, most, is_not_literal);
+    size_t n = pr_run(s, most, is_not_literal);
     return n > 0 && s.ptr[n - 1] == ' ' ? n - 1 : n;
 }
 
@@ -315,7 +315,9 @@ static size_t quote_line(struct pr_slice text, size_t i, struct pr_buf *out)
         else
             pr_hex_write_escape('=', c, line + column);
         column += plain ? 1 : 3;
-        size_t run = literal_run(pr_slice_from(text, ++i), LINE - 1 - column);
+        for (i++; i < text.len && (unsigned char)text.ptr[i] >= 0x80 && column + 3 < LINE; i++, column += 3)
+            pr_hex_write_escape('=', text.ptr[i], line + column);
+        size_t run = literal_run(pr_slice_from(text, i), LINE - 1 - column);
         if (run > 0)
             memcpy(line + column, text.ptr + i, run);
         column += run;

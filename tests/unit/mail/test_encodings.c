@@ -45,7 +45,7 @@ static void quote_by_octet(struct pr_slice s, struct pr_buf *out)
 {
     size_t column = 0;
     for (size_t i = 0; i < s.len; i++) {
-        char c = s.ptr[i], next = i + 1 < s.len ? s.ptr[i + 1] : '\r';
+        char c = s.ptr[i], next = (char)(i + 1 < s.len ? s.ptr[i + 1] : '\r');
         if (c == '\r' || c == '\n') {
             i += c == '\r' && next == '\n';
             pr_buf_str(out, "\r\n");
@@ -88,6 +88,24 @@ static void base64_digits(void **state)
             text[at] = (char)c;
             assert_int_equal(pr_base64_digits(pr_slice(text, sizeof text)), found == NULL ? at : sizeof text);
         }
+    }
+}
+
+static void base64_bits(void **state)
+{
+    (void)state;
+    for (unsigned seed = 0; seed < ROUNDS; seed++) {
+        struct pr_buf ours = {0}, wanted = {0};
+        struct pr_slice octets = make_text(seed, "abc", "\xff\xfb");
+        pr_mail_base64_encode(octets, &ours);
+        for (size_t bit = 0; bit < 8 * octets.len; bit += 6) {
+            unsigned next = bit / 8 + 1 < octets.len ? (unsigned char)octets.ptr[bit / 8 + 1] : 0;
+            unsigned two = (unsigned)(unsigned char)octets.ptr[bit / 8] << 8 | next;
+            pr_buf_char(&wanted, digits[two >> (10 - bit % 8) & 63]);
+        }
+        while (wanted.len % 4 != 0)
+            pr_buf_char(&wanted, '=');
+        compare(seed, octets, &ours, &wanted);
     }
 }
 
@@ -139,8 +157,9 @@ static void utf8(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(quoted_printable), cmocka_unit_test(base64_digits),
-                                       cmocka_unit_test(base64_is_wrapped_as_if_encoded_in_lines),
-                                       cmocka_unit_test(percent_escapes), cmocka_unit_test(utf8)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(quoted_printable), cmocka_unit_test(base64_digits),
+        cmocka_unit_test(base64_bits),      cmocka_unit_test(base64_is_wrapped_as_if_encoded_in_lines),
+        cmocka_unit_test(percent_escapes),  cmocka_unit_test(utf8)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
