@@ -8,7 +8,11 @@ enum {
     WINDOW_FOR_FEW = 4,
     JOBS_PER_CONNECTION_MAX = 16,
     SIZE_STEP = 8,
-    SIZES = 4,
+    SIZES = 6,
+    SIZE_LARGE = 3,    /* from 512 jobs */
+    PRIORITY_PART = 4, /* of the admitted destinations */
+    RELIEF_PART = 4,   /* of the running jobs */
+    REVIEW_MS = 1000,
     BOTTLENECK_MS = 30000,
 };
 
@@ -26,10 +30,17 @@ static struct turn turn_of(uint32_t mailing, uint64_t backlog)
 
 static struct pr_slice name_of(const struct turn *t) { return pr_slice((const char *)t, sizeof *t); }
 
+/* The largest backlogs take longest at their receivers' pace, so they must never wait for ours. */
+static bool is_large(const struct lane_admission *a, struct turn t)
+{
+    return t.size >= SIZE_LARGE && t.size + 1 >= a->largest;
+}
+
 void dlv_admission_init(struct lane_admission *a, pr_mono now)
 {
     *a = (struct lane_admission){.window = WINDOW_FIRST, .jobs_per_connection = 1, .period = 1, .kept_up = now};
     pr_fair_queue_init(&a->line);
+    pr_list_init(&a->admitted);
 }
 
 bool dlv_admission_waits(const struct dlv_dest *d) { return pr_fair_claim_waits(&d->admission.claim); }
@@ -48,8 +59,11 @@ void dlv_lane_demand_mailing(struct dlv_lane *l, struct pr_slice destination, st
 
 static void admit(struct lane_admission *a, struct dlv_dest *d)
 {
+    a->largest = PR_MAX(a->largest, turn_of(0, dlv_credit_backlog(d)).size);
     pr_fair_queue_hold(&a->line, &d->admission.claim);
+    pr_list_push_back(&a->admitted, &d->admission.claim.link);
     d->admission.period = a->period;
+    d->admission.yielded = false;
     a->starting++;
 }
 
@@ -63,6 +77,7 @@ void dlv_admission_leave(struct dlv_lane *l, struct dlv_dest *d)
 {
     dlv_admission_started(l, d);
     pr_fair_queue_leave(&l->admission.line, &d->admission.claim);
+    d->admission.yielded = false;
 }
 
 /* Slow hosts use up the connections without using the processor. */
@@ -84,7 +99,9 @@ void dlv_admission_settle(struct dlv_lane *l, struct dlv_dest *d)
     } else if (d->admission.claim.in == NULL || dlv_admission_waits(d)) {
         const struct turn t = turn_of(d->admission.mailing, backlog);
         pr_fair_queue_wait(&a->line, &d->admission.claim, name_of(&t));
-        if (dlv_credit_urgent(d) || dest_open(d) > 0 || (a->line.waiting == 1 && a->starting < window_of(l)))
+        bool goes_on = dest_open(d) > 0 && !d->admission.yielded;
+        bool of_few_large = t.size > SIZE_LARGE && pr_fair_queue_held(&a->line, name_of(&t)) < FEW;
+        if (dlv_credit_urgent(d) || goes_on || of_few_large || (a->line.waiting == 1 && a->starting < window_of(l)))
             admit(a, d);
     }
 }
@@ -118,7 +135,22 @@ bool dlv_admission_has_priority(const struct dlv_lane *l, const struct dlv_dest 
     const struct turn t = turn_of(d->admission.mailing, dlv_credit_backlog(d));
     if (w->n_ready > 0 && pr_list_entry(w->ready.next, const struct dlv_job, link)->urgent)
         return true;
-    return t.size == SIZES - 1 && pr_fair_queue_held(&l->admission.line, name_of(&t)) < l->admission.line.held / SIZES;
+    return is_large(&l->admission, t) &&
+           pr_fair_queue_held(&l->admission.line, name_of(&t)) < l->admission.line.held / PRIORITY_PART;
+}
+
+/* Destinations of the same mailing wait for a connection. */
+static bool others_need_their_first(const struct lane_admission *a, const struct dlv_dest *d)
+{
+    if (a->line.waiting == 0)
+        return false;
+    struct turn t = turn_of(d->admission.mailing, dlv_credit_backlog(d));
+    if (is_large(a, t))
+        return false;
+    for (t.size = 0; t.size < SIZES; t.size++)
+        if (pr_fair_queue_waiting(&a->line, name_of(&t)) > 0)
+            return true;
+    return false;
 }
 
 uint64_t dlv_admission_wants(const struct dlv_lane *l, const struct dlv_dest *d, uint64_t jobs)
@@ -126,7 +158,56 @@ uint64_t dlv_admission_wants(const struct dlv_lane *l, const struct dlv_dest *d,
     uint32_t each = l->admission.jobs_per_connection;
     if (dlv_admission_waits(d))
         return 0;
-    return each == 1 || dlv_credit_urgent(d) ? jobs : (jobs + each - 1) / each;
+    if (dlv_credit_urgent(d))
+        return jobs;
+    return others_need_their_first(&l->admission, d) ? PR_MIN(jobs, UINT64_C(1)) : (jobs + each - 1) / each;
+}
+
+static struct dlv_dest *admitted_at(struct pr_list *node)
+{
+    return pr_list_entry(node, struct dlv_dest, admission.claim.link);
+}
+
+struct relief {
+    size_t working; /* destinations with running jobs */
+    size_t jobs;    /* that are still to go */
+};
+
+/* The one that was admitted first gives way first. They finish the jobs that they have. */
+static void send_back(struct dlv_lane *l, struct relief *r, bool large)
+{
+    struct pr_list *it, *tmp;
+    pr_list_foreach (it, tmp, &l->admission.admitted) {
+        struct dlv_dest *d = admitted_at(it);
+        if (r->jobs == 0 || r->working <= (large ? FEW : FEW_DESTINATIONS))
+            return;
+        const struct turn t = turn_of(d->admission.mailing, dlv_credit_backlog(d));
+        if (d->n_running == 0 || t.size == 0 || is_large(&l->admission, t) != large || dlv_credit_urgent(d))
+            continue;
+        r->working--;
+        r->jobs -= PR_MIN(r->jobs, (size_t)d->n_running);
+        dlv_admission_leave(l, d);
+        pr_fair_queue_wait(&l->admission.line, &d->admission.claim, name_of(&t));
+        d->admission.yielded = true;
+        dlv_dest_touch(l, d);
+    }
+}
+
+/* A destination with a long backlog does not end by itself, so a smaller window alone would leave the lane overloaded.
+ */
+static void review(struct dlv_lane *l)
+{
+    struct lane_admission *a = &l->admission;
+    struct relief r = {.jobs = dlv_lag_is_high(&l->lag) ? l->n_running / RELIEF_PART : 0};
+    a->largest = 0;
+    for (struct pr_list *it = a->admitted.next; it != &a->admitted; it = it->next) {
+        const struct dlv_dest *d = admitted_at(it);
+        r.working += d->n_running > 0;
+        if (dest_open(d) > 0)
+            a->largest = PR_MAX(a->largest, turn_of(0, dlv_credit_backlog(d)).size);
+    }
+    send_back(l, &r, false);
+    send_back(l, &r, true);
 }
 
 void dlv_admission_tick(struct dlv_lane *l, pr_mono now)
@@ -135,6 +216,10 @@ void dlv_admission_tick(struct dlv_lane *l, pr_mono now)
     if (now.ms < a->period_end.ms)
         return;
     bool crowded = a->line.waiting > 0, lagged = dlv_lag_was_high(&l->lag, now);
+    if ((crowded || lagged) && now.ms >= a->review_at.ms) {
+        review(l);
+        a->review_at = pr_mono_add(now, REVIEW_MS);
+    }
     if (dlv_lag_is_high(&l->lag) || l->behind || lacks_connections(l))
         a->window = (a->window + 1) / 2;
     else if (crowded || a->window < WINDOW_FIRST)

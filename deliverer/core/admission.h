@@ -4,6 +4,7 @@
  * nothing and other deliverers can take it. A window bounds how many start at a time. It grows while destinations wait,
  * and shrinks while the lane's own delay is high (lag.h). Transactional mail does not wait. The others take turns by
  * mailing and by the size of their backlog, so neither a provider nor a small campaign waits for the long tail.
+ * While the delay stays high, some of the admitted ones go back into the line.
  *
  * Private to the lane. */
 #ifndef PR_DELIVERER_CORE_ADMISSION_H
@@ -18,15 +19,18 @@ struct dest_admission {
     uint32_t mailing;
     uint32_t period; /* in which it was admitted; 0: it has delivered mail since */
     bool withheld;   /* the gate has refused it any slot */
+    bool yielded;    /* it was sent back into the line, and may still have connections */
 };
 
 struct lane_admission {
     struct pr_fair_queue line;
+    struct pr_list admitted; /* the claims that are held, oldest first */
     uint32_t window;
     uint32_t starting;            /* admitted in this period, and without a result */
     uint32_t jobs_per_connection; /* more than one while destinations wait */
     uint32_t period;
-    pr_mono period_end;
+    uint32_t largest; /* the class of size of the largest backlog in progress */
+    pr_mono period_end, review_at;
     pr_mono kept_up; /* when the lane last had time to spare */
 };
 

@@ -46,6 +46,7 @@ struct dlv_dest *dlv_dest_get(struct dlv_lane *l, struct pr_slice name, struct p
     pr_timer_init(&d->timer);
     (void)pr_map_put_str(&l->dests, key, d);
     pr_list_push_back(&l->all, &d->all);
+    pr_list_push_back(&l->awake, &d->awake);
     l->n_dests++;
     dlv_gate_join(l, d);
     d->barred = dlv_source_is_barred(l, pool);
@@ -95,6 +96,7 @@ void dlv_dest_free(struct dlv_lane *l, struct dlv_dest *d)
     dlv_admission_leave(l, d);
     pr_timerq_cancel(&l->timers, &d->timer);
     pr_list_remove(&d->all);
+    pr_list_remove(&d->awake);
     pr_list_remove(&d->dirty);
     crowd_leave(l, d);
     dlv_gate_leave(d);
@@ -134,12 +136,14 @@ void dlv_dest_touch(struct dlv_lane *l, struct dlv_dest *d)
 {
     if (!pr_list_linked(&d->dirty))
         pr_list_push_back(&l->dirty, &d->dirty);
+    if (!pr_list_linked(&d->awake))
+        pr_list_push_back(&l->awake, &d->awake);
 }
 
 void dlv_dests_touch(struct dlv_lane *l)
 {
     struct pr_list *it, *tmp;
-    pr_list_foreach(it, tmp, &l->all) dlv_dest_touch(l, pr_list_entry(it, struct dlv_dest, all));
+    pr_list_foreach(it, tmp, &l->awake) dlv_dest_touch(l, pr_list_entry(it, struct dlv_dest, awake));
 }
 
 struct pr_slice dlv_dest_name(const struct dlv_dest *d)

@@ -209,8 +209,8 @@ bool dlv_gates_have_lent(const struct dlv_lane *l)
         if (g != NULL && g->heard && (g->full || g->answered < g->t_seq))
             return true;
     }
-    for (const struct pr_list *it = l->all.next; it != &l->all; it = it->next) {
-        const struct dlv_dest *d = pr_list_entry(it, const struct dlv_dest, all);
+    for (const struct pr_list *it = l->awake.next; it != &l->awake; it = it->next) {
+        const struct dlv_dest *d = pr_list_entry(it, const struct dlv_dest, awake);
         if (d->gate->heard && (d->slots > 0 || d->told_wants > 0 || d->acked_seq != d->told_ack))
             return true;
     }
@@ -221,9 +221,9 @@ static size_t fill_table(struct dlv_lane *l, const struct dlv_gate *g, struct dl
 {
     size_t n = 0;
     struct pr_list *it, *tmp;
-    pr_list_foreach(it, tmp, &l->all)
+    pr_list_foreach(it, tmp, &l->awake)
     {
-        struct dlv_dest *d = pr_list_entry(it, struct dlv_dest, all);
+        struct dlv_dest *d = pr_list_entry(it, struct dlv_dest, awake);
         if (d->gate != g || dlv_gate_blank(l, d))
             continue;
         if (n < max)

@@ -26,6 +26,7 @@ struct dlv_lane *dlv_lane_new(const struct dlv_lane_options *o, pr_mono now)
     pr_map_init(&l->index, o->seed);
     pr_map_init(&l->dests, o->seed);
     pr_list_init(&l->all);
+    pr_list_init(&l->awake);
     pr_list_init(&l->idle);
     pr_fair_queue_init(&l->openings);
     pr_fair_queue_init(&l->places);
@@ -121,6 +122,12 @@ void dlv_lane_lost(struct dlv_lane *l, uint32_t node)
     }
 }
 
+/* It is only kept in case more mail comes: time changes nothing for it. In a mailing to many domains most are so. */
+static bool only_lingers(const struct dlv_lane *l, const struct dlv_dest *d)
+{
+    return dlv_gate_blank(l, d) && d->told_wants == 0 && d->n_ready == 0 && d->n_running == 0;
+}
+
 bool dlv_lane_next(struct dlv_lane *l, struct dlv_lane_action *ret, pr_mono now)
 {
     struct pr_list *node;
@@ -134,18 +141,14 @@ bool dlv_lane_next(struct dlv_lane *l, struct dlv_lane_action *ret, pr_mono now)
             dlv_credit_settle(l, d, now);
             dlv_gate_settle(l, d, now);
             pr_list_remove(&d->dirty);
+            if (dlv_admission_waits(d) && only_lingers(l, d) && d->acked_seq == d->told_ack)
+                pr_list_remove(&d->awake);
         }
     } while (dlv_places_give(l, now) || dlv_admission_next(l) || l->reach.sources.changed);
     if (dlv_places_free(l, ret, now) || dlv_making_free(l, ret, now))
         return true;
     dlv_dests_end_turn(l);
     return false;
-}
-
-/* It is only kept in case more mail comes: time changes nothing for it. In a mailing to many domains most are so. */
-static bool only_lingers(const struct dlv_lane *l, const struct dlv_dest *d)
-{
-    return dlv_gate_blank(l, d) && d->told_wants == 0 && d->n_ready == 0 && d->n_running == 0;
 }
 
 void dlv_lane_tick(struct dlv_lane *l, pr_mono now)
@@ -162,11 +165,9 @@ void dlv_lane_tick(struct dlv_lane *l, pr_mono now)
     dlv_shards_tick(l, now);
     dlv_reach_tick(l, now);
     struct pr_list *it, *tmp;
-    pr_list_foreach(it, tmp, &l->all)
+    pr_list_foreach(it, tmp, &l->awake)
     {
-        struct dlv_dest *d = pr_list_entry(it, struct dlv_dest, all);
-        if (dlv_admission_waits(d))
-            continue;
+        struct dlv_dest *d = pr_list_entry(it, struct dlv_dest, awake);
         if (dlv_dest_unused(d, now))
             dlv_dest_free(l, d);
         else if (!only_lingers(l, d))
@@ -195,8 +196,8 @@ void dlv_lane_count(const struct dlv_lane *l, struct dlv_lane_counts *ret)
         .waiting = l->admission.line.waiting,
     };
     const struct pr_list *it;
-    for (it = l->all.next; it != &l->all; it = it->next) {
-        const struct dlv_dest *d = pr_list_entry(it, const struct dlv_dest, all);
+    for (it = l->awake.next; it != &l->awake; it = it->next) {
+        const struct dlv_dest *d = pr_list_entry(it, const struct dlv_dest, awake);
         ret->opening += d->opening;
         ret->idle += d->idle;
         ret->busy += d->busy;

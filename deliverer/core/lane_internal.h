@@ -158,7 +158,7 @@ struct dlv_dest {
     /* lane */
     struct pr_timer timer; /* rate */
     struct dest_admission admission;
-    struct pr_list all, dirty, news;
+    struct pr_list all, awake, dirty, news;
     struct pr_fair_claim crowd; /* waits in lane->openings */
     bool needs_room;      /* as found when it was last looked at */
 };
@@ -170,6 +170,7 @@ struct dlv_lane {
     struct pr_map index; /* jobs by hash of shard and ref, chained */
     struct pr_map dests; /* by key */
     struct pr_list all, dirty; /* destinations */
+    struct pr_list awake;      /* all but those that only wait for admission, which may be a million */
     struct pr_list credits;    /* accounts */
     struct pr_list returns;    /* jobs */
     struct pr_timerq timers;
@@ -270,7 +271,7 @@ bool dlv_dest_plan(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_actio
 /* The destination has no jobs, connections or slots, and no shard asks for it. */
 bool dlv_dest_unused(const struct dlv_dest *d, pr_mono now);
 void dlv_dest_free(struct dlv_lane *l, struct dlv_dest *d);
-/* Marks all destinations to be looked at again. */
+/* Marks all destinations that are awake to be looked at again. */
 void dlv_dests_touch(struct dlv_lane *l);
 void dlv_conn_move(struct dlv_dest *d, struct dlv_conn *conn, enum dlv_conn_state state, pr_mono now);
 

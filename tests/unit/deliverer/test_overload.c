@@ -187,6 +187,36 @@ static void test_overload_delays_only_the_long_tail(void **state)
     }
 }
 
+/* As with ten million queued: no small host runs out of mail. */
+static void test_a_tail_that_never_ends_takes_turns_beside_the_provider(void **state)
+{
+    (void)state;
+    for (uint64_t cost_ms = 2; cost_ms <= 4; cost_ms++) {
+        struct machine *m = begin(cost_ms);
+        m->tail_ms = 1000;
+        m->w.o.jobs_max = 32768;
+        dlv_lane_configure(m->w.lane, &m->w.o);
+        for (unsigned i = 1; i < TAIL; i++)
+            demand(m, i, 100 + 20000 / (10 + i), 1);
+        run(m, 30000);
+        uint32_t provider = m->hosts[PROVIDER].delivered, tail = delivered(m, 1, TAIL), served = 0;
+        for (unsigned i = TAIL; i < LOGIN; i++)
+            demand(m, i, 1, 2);
+        demand(m, LOGIN, 1, 1);
+        run(m, 2500);
+        assert_int_equal(m->hosts[LOGIN].delivered, 1);
+        run(m, 57500);
+        const uint64_t capacity = PROVIDER_SLOTS * 60000 / MESSAGE_MS;
+        assert_int_equal(delivered(m, TAIL, LOGIN), SECOND_CAMPAIGN);
+        assert_in_range(m->hosts[PROVIDER].delivered - provider, capacity * 85 / 100, capacity);
+        assert_in_range(delivered(m, 1, TAIL) - tail, (60000 / cost_ms - capacity) / 3, UINT32_MAX);
+        for (unsigned i = 1; i < TAIL; i++)
+            served += m->hosts[i].delivered > 0;
+        assert_in_range(served, 300, TAIL);
+        end(m);
+    }
+}
+
 static void test_a_quick_machine_holds_nothing_back(void **state)
 {
     (void)state;
@@ -240,6 +270,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_overload_delays_only_the_long_tail),
+        cmocka_unit_test(test_a_tail_that_never_ends_takes_turns_beside_the_provider),
         cmocka_unit_test(test_a_quick_machine_holds_nothing_back),
         cmocka_unit_test(test_slow_hosts_with_much_mail_do_not_fill_the_lane),
         cmocka_unit_test(test_a_provider_that_wants_all_connections_leaves_the_tail_some),
