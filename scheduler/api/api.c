@@ -170,18 +170,14 @@ static bool on_oldest(void *data, const struct qread_msg *m)
     return false;
 }
 
-/* The time when the oldest message of a shard was received; UINT64_MAX: the shard is empty. The search continues where
- * the last one ended, because messages removed since then may still cost a step each. It starts an hour earlier,
- * because leaders' clocks differ. */
+/* The time when the oldest message of a shard was received; UINT64_MAX: the shard is empty. */
 static uint64_t oldest_of(struct node *n, uint32_t shard)
 {
-    const uint64_t hour = (uint64_t)60 * 60 * 1000 << CMD_ID_TIME_SHIFT;
-    uint64_t seen = atomic_load(&n->oldest[shard]), cursor = seen > hour ? seen - hour : 0, received = UINT64_MAX;
+    uint64_t cursor = 0, received = UINT64_MAX;
     bool more;
     if (pr_qread_messages(sched_shard_stage(n->replicas.of[shard]), &cursor, 1, on_oldest, &received, &more) != 0 ||
         received == UINT64_MAX)
         return UINT64_MAX;
-    atomic_store(&n->oldest[shard], cursor);
     return received + (uint64_t)sched_shard_ahead_ms(n->replicas.of[shard]);
 }
 

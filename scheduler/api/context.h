@@ -112,7 +112,6 @@ struct node {
     int64_t commits_seen[PR_METRIC_BUCKETS_MAX + 1];
     unsigned commit_age;
     uint64_t store_errors[WIRE_SHARDS_MAX]; /* as last read */
-    _Atomic uint64_t oldest[WIRE_SHARDS_MAX]; /* id of the oldest message when last checked, where the next search starts */
 };
 
 int sched_node_run(int argc, char **argv, struct pr_seat *seat);

@@ -20,8 +20,9 @@ struct backlogs {
 
 struct shard_stats {
     uint64_t told_released, told_written, told_prepared, told_snapshots[4]; /* values already added to the metrics */
-    int64_t told_providers[PR_PROVIDER_LABELS + 1][2];                      /* the same for ready and scheduled */
-    uint64_t by_age[SM_AGES], ready_age_ms, replay_from, replay_until;      /* for the view */
+    uint64_t told_rows_read;
+    int64_t told_providers[PR_PROVIDER_LABELS + 1][2];                 /* the same for ready and scheduled */
+    uint64_t by_age[SM_AGES], ready_age_ms, replay_from, replay_until; /* for the view */
     uint64_t unthrottled_age_ms;
     int64_t told_wanted[PR_POOL_LABELS + 1];
     struct backlogs round; /* of the destinations before the cursor */
@@ -220,6 +221,7 @@ static void watch(struct shard *s)
         make_report(s);
     sched_shard_tell_bus_state(s);
     tell_providers(s);
+    sched_shard_add_growth(s, SM_STORAGE_ROWS_READ, 0, 0, pr_stage_rows_read(s->stage), &s->stats->told_rows_read);
 }
 
 static void step_down(struct shard *s)

@@ -197,6 +197,8 @@ static const struct pr_metric_def defs[SM_METRIC_NR] = {
     [SM_STORAGE_DEBT] = GAUGE("postrider_storage_compaction_pending_bytes", "Estimated bytes to compact.", NONE),
     [SM_STORAGE_ERRORS] =
         COUNTER("postrider_storage_background_errors_total", "Flushes and compactions of the store that failed.", NONE),
+    [SM_STORAGE_ROWS_READ] =
+        COUNTER("postrider_storage_rows_read_total", "Rows of queued mail that were read, for any purpose.", NONE),
     [SM_CLUSTER_LEVEL] =
         GAUGE("postrider_cluster_feature_level",
               "Feature level that all members of the cluster support; 0 until all have reported.", {.name = NULL}),

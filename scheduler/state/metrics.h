@@ -70,6 +70,7 @@ enum sm_metric {
     SM_STORAGE_STALL,
     SM_STORAGE_DEBT,
     SM_STORAGE_ERRORS,
+    SM_STORAGE_ROWS_READ,
     SM_CLUSTER_LEVEL,
     SM_SHARDS, /* enum wire_shard_life */
     SM_SHARDS_LEADERLESS,

@@ -164,6 +164,8 @@ static rocksdb_options_t *cf_options(enum kv_cf cf, const struct kv_rocks_settin
     rocksdb_options_set_soft_pending_compaction_bytes_limit(o, 8192 * MB);
     rocksdb_options_set_hard_pending_compaction_bytes_limit(o, 32768 * MB);
     rocksdb_options_set_target_file_size_base(o, 16 * MB);
+    /* Every few flushes rewrite the whole first level, because new mail and deletions lie at both ends of the keys. */
+    rocksdb_options_set_max_bytes_for_level_base(o, 16 * MB);
     rocksdb_options_set_max_compaction_bytes(o, 64 * MB); /* about the room that one compaction needs before it frees anything */
     bool text = cf == KV_MSG || cf == KV_RCPT || cf == KV_EVENT;
     rocksdb_options_set_compression(o, text ? rocksdb_lz4_compression : rocksdb_no_compression);

@@ -34,6 +34,8 @@ struct stage {
     struct table tables[KV_CF_NR];
     struct range *ranges; /* removed from the store at the next spill, hidden until then */
     struct pr_buf scratch;
+    struct pr_buf floors[KV_CF_NR]; /* see has_floor */
+    _Atomic uint64_t rows_read; /* changed under the lock */
 
     const char *entry; /* pr_stage_offer */
     const struct stage_twin *twins;
@@ -66,6 +68,30 @@ static bool is_cached(enum kv_cf cf)
 {
     return cf == KV_MSG || cf == KV_RCPT;
 }
+
+/* Old mail leaves from the front of these, and until a compaction the store steps over each removed row in a search
+ * from the start. So the stage remembers a key below which it has found no row. */
+static bool has_floor(enum kv_cf cf) { return cf == KV_MSG || cf == KV_RCPT || cf == KV_EXPQ; }
+
+static void set_floor(struct stage *s, enum kv_cf cf, struct pr_slice key)
+{
+    pr_buf_clear(&s->floors[cf]);
+    pr_buf_add(&s->floors[cf], key);
+}
+
+static void lower_floor(struct stage *s, enum kv_cf cf, struct pr_slice key)
+{
+    if (has_floor(cf) && pr_slice_cmp(key, pr_buf_slice(&s->floors[cf])) < 0)
+        set_floor(s, cf, key);
+}
+
+static void count_read(struct stage *s, enum kv_cf cf)
+{
+    if (cf == KV_MSG || cf == KV_RCPT || cf == KV_SCHED || cf == KV_EXPQ || cf == KV_FLOW || cf == KV_BODY)
+        atomic_store_explicit(&s->rows_read, pr_stage_rows_read(s) + 1, memory_order_relaxed);
+}
+
+uint64_t pr_stage_rows_read(const struct stage *s) { return atomic_load_explicit(&s->rows_read, memory_order_relaxed); }
 
 static void set(struct table_node *n, unsigned flags)
 {
@@ -146,8 +172,10 @@ static void drop_ranges(struct stage *s)
 
 static void drop_rows(struct stage *s)
 {
-    for (size_t cf = 0; cf < KV_CF_NR; cf++)
+    for (size_t cf = 0; cf < KV_CF_NR; cf++) {
         pr_store_table_fini(&s->tables[cf]);
+        pr_buf_fini(&s->floors[cf]);
+    }
     drop_ranges(s);
     pr_store_left_fini(&s->left);
     pr_store_left_fini(&s->missing);
@@ -280,6 +308,7 @@ void pr_stage_insert(struct stage *s, enum kv_cf cf, struct pr_slice key, struct
     struct table_node *n = twin != NULL ? pr_store_table_share(&s->tables[cf], key, twin)
                                         : pr_store_table_put(&s->tables[cf], key, value.len, &existed);
     pr_assert(!existed || (!has(n, LIVE) && !kv_cf_single(cf)));
+    lower_floor(s, cf, key);
     if (twin == NULL)
         store_value(n, value);
     if (cf == KV_BODY && value.len >= s->log.least && s->log.index >= s->log.from)
@@ -303,6 +332,7 @@ void pr_stage_put(struct stage *s, enum kv_cf cf, struct pr_slice key, struct pr
     bool existed;
     struct table_node *n = pr_store_table_put(&s->tables[cf], key, value.len, &existed);
     store_value(n, value);
+    lower_floor(s, cf, key);
     bool base = existed ? has(n, BASE) : !is_resident(cf);
     set(n, LIVE | DIRTY | (base ? BASE : 0));
 }
@@ -356,6 +386,7 @@ static bool hidden(const struct stage *s, enum kv_cf cf, struct pr_slice key)
 static int get(struct stage *s, enum kv_cf cf, struct pr_slice key, bool keep, struct pr_slice *ret_value)
 {
     struct table_node *n = pr_store_table_find(&s->tables[cf], key);
+    count_read(s, cf);
     if (n != NULL) {
         *ret_value = table_value(n);
         return has(n, LIVE) ? 0 : PR_ENOTFOUND;
@@ -401,6 +432,7 @@ static bool base_valid(const struct stage_iter *it)
 static void iter_settle(struct stage_iter *it)
 {
     const struct kv_ops *ops = it->stage->kv->ops;
+    count_read(it->stage, it->cf);
     for (;;) {
         if (it->node != NULL && !below_upper(it, pr_store_table_key(it->node)))
             it->node = NULL;
@@ -430,10 +462,17 @@ struct stage_iter *pr_stage_iter_new(struct stage *s, enum kv_cf cf, struct pr_s
     it->stage = s;
     it->cf = cf;
     pr_buf_add(&it->upper, upper);
+    bool from_floor = has_floor(cf) && pr_slice_cmp(lower, pr_buf_slice(&s->floors[cf])) <= 0;
+    if (from_floor)
+        lower = pr_buf_slice(&s->floors[cf]);
+    if (!below_upper(it, lower))
+        return it;
     it->node = pr_store_table_seek(&s->tables[cf], lower);
     if (!is_resident(cf))
         it->base = s->kv->ops->iter_new(s->kv, cf, lower, upper);
     iter_settle(it);
+    if (from_floor && pr_stage_iter_error(it) == 0)
+        set_floor(s, cf, it->valid ? pr_stage_iter_key(it) : upper.len > 0 ? upper : PR_SLICE_LIT("\xff"));
     return it;
 }
 

@@ -99,6 +99,9 @@ size_t pr_stage_rows(const struct stage *s);
 /* Content that the store has yet to get, including what is left to the log. */
 size_t pr_stage_body_bytes(const struct stage *s);
 
+/* How many rows of messages and their indexes were looked up or passed by an iterator so far. No lock is needed. */
+uint64_t pr_stage_rows_read(const struct stage *s);
+
 /* Discards all staged and resident rows and loads the resident ones again. Call it when the store has got another content. */
 PR_MUST_USE int pr_stage_reload(struct stage *s);
 

@@ -65,6 +65,52 @@ static void test_short_life_costs_the_store_nothing(void **state)
     kv_close(kv);
 }
 
+/* Notes where the store is asked to begin. */
+static const struct kv_ops *plain_ops;
+static char last_lower[8];
+
+static struct kv_iter *noting_iter_new(struct kv *kv, enum kv_cf cf, struct pr_slice lower, struct pr_slice upper)
+{
+    (void)snprintf(last_lower, sizeof last_lower, "%.*s", PR_SLICE_ARG(lower));
+    return plain_ops->iter_new(kv, cf, lower, upper);
+}
+
+static void want_first(struct stage *s, const char *upper, const char *key)
+{
+    struct stage_iter *it = pr_stage_iter_new(s, KV_MSG, sl(""), sl(upper));
+    assert_true(key == NULL ? !pr_stage_iter_valid(it) : pr_slice_eq_str(pr_stage_iter_key(it), key));
+    pr_stage_iter_free(it);
+}
+
+static void test_removed_rows_at_the_front_are_passed_once(void **state)
+{
+    (void)state;
+    struct kv *kv = pr_kv_mem_new();
+    struct kv_ops noting = *(plain_ops = kv->ops);
+    noting.iter_new = noting_iter_new;
+    kv->ops = &noting;
+    struct stage *s = new_stage(kv);
+    pr_stage_insert(s, KV_MSG, sl("b"), sl("1"));
+    pr_stage_insert(s, KV_MSG, sl("f"), sl("1"));
+    assert_int_equal(pr_stage_spill(s), 0);
+    pr_stage_remove(s, KV_MSG, sl("b"));
+    want_first(s, "d", NULL);
+    want_first(s, "c", NULL);
+    want_first(s, "", "f");
+    assert_string_equal(last_lower, "d");
+    want_first(s, "", "f");
+    assert_string_equal(last_lower, "f");
+    pr_stage_remove(s, KV_MSG, sl("f"));
+    want_first(s, "", NULL);
+    pr_stage_put(s, KV_MSG, sl("e"), sl("1"));
+    want_first(s, "", "e");
+    assert_int_equal(pr_stage_reload(s), 0);
+    want_first(s, "", "b");
+    pr_stage_free(s);
+    kv->ops = plain_ops;
+    kv_close(kv);
+}
+
 static void test_spill_then_change(void **state)
 {
     (void)state;
@@ -417,6 +463,7 @@ int main(void)
         cmocka_unit_test(test_remove_range),
         cmocka_unit_test(test_bodies_left_to_the_log),
         cmocka_unit_test(test_twins_are_not_copied),
+        cmocka_unit_test(test_removed_rows_at_the_front_are_passed_once),
         cmocka_unit_test(test_random_history),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
