@@ -37,7 +37,7 @@ void sched_count_row(struct sched *s, struct flow *f, const struct sched_key *ke
     if (by < 0 && f->rows == 0)
         return; /* a row that was never reported */
     uint64_t add = by < 0 ? UINT64_MAX : 1;
-    f->rows += add;
+    f->rows += (uint32_t)add;
     f->queue->dest->rows += add;
     f->queue->dest->group->rows += add;
     f->tenant->whole->rows += add;
@@ -45,29 +45,63 @@ void sched_count_row(struct sched *s, struct flow *f, const struct sched_key *ke
     count_due(s, f, key->due_ms, by);
 }
 
+static void add_rows(struct sched *s, struct flow *f, const struct sched_row *rows, size_t n)
+{
+    f->rows += (uint32_t)n;
+    f->queue->dest->rows += n;
+    f->queue->dest->group->rows += n;
+    f->tenant->whole->rows += n;
+    s->rows += n;
+    for (size_t i = 0; i < n; i++)
+        count_due(s, f, rows[i].key.due_ms, 1);
+}
+
+static void finish(struct sched *s, struct flow *f)
+{
+    if (s->uncounted.next == &f->count_link)
+        s->count_from = (struct sched_key){0};
+    f->counted = true;
+    s->n_uncounted--;
+    pr_list_remove(&f->count_link);
+}
+
+/* Most flows are small, so one read serves both purposes, whichever comes first. No page of a cold flow has been
+ * counted, because that ends its being cold. */
+void sched_count_whole(struct sched *s, struct flow *f, const struct sched_row *rows, size_t n)
+{
+    add_rows(s, f, rows, n);
+    finish(s, f);
+}
+
 /* Returns what it has cost, in rows. */
 static size_t count_page(struct sched *s, struct flow *f)
 {
     struct sched_scan scan = {.flow = f->id, .from = s->count_from, .until_due_ms = UINT64_MAX, .limit = SCHED_SCAN_MAX};
     struct sched_scan_end end = {0, UINT64_MAX};
+    const bool was_cold = f->cold;
     s->act->scan(s->data, &scan, s->scan_rows, &end);
-    f->rows += end.n;
-    f->queue->dest->rows += end.n;
-    f->queue->dest->group->rows += end.n;
-    f->tenant->whole->rows += end.n;
-    s->rows += end.n;
-    for (size_t i = 0; i < end.n; i++)
-        count_due(s, f, s->scan_rows[i].key.due_ms, 1);
-    if (end.next_due_ms != UINT64_MAX && end.n > 0) {
-        s->count_from = key_after(s->scan_rows[end.n - 1].key);
-        return SCHED_SEEK_ROWS + end.n;
+    add_rows(s, f, s->scan_rows, end.n);
+    if (was_cold) {
+        f->cold = false;
+        f->head_due = end.n > 0 ? s->scan_rows[0].key.due_ms : end.next_due_ms;
+        f->more = end.n == SCHED_SCAN_MAX && end.next_due_ms <= s->now.wall.ms;
+        s->n_cold--;
     }
-    f->counted = true;
-    s->n_uncounted--;
-    pr_list_remove(&f->count_link);
-    s->count_from = (struct sched_key){0};
+    if (end.next_due_ms != UINT64_MAX && end.n > 0)
+        s->count_from = key_after(s->scan_rows[end.n - 1].key);
+    else
+        finish(s, f);
     sched_flow_update(s, f);
+    if (was_cold)
+        sched_dispatch(s, f->queue->dest);
     return SCHED_SEEK_ROWS + end.n;
+}
+
+bool sched_is_counting(const struct sched *s) { return s->n_uncounted > 0; }
+
+uint64_t sched_background_pause_ms(const struct sched *s, uint64_t least_ms)
+{
+    return s->active >= SCHED_BUSY_JOBS ? least_ms * SCHED_BUSY_FACTOR : least_ms;
 }
 
 void sched_count_step(struct sched *s)
@@ -77,5 +111,5 @@ void sched_count_step(struct sched *s)
         return;
     for (size_t cost = 0; cost < SCHED_COUNT_ROWS && (n = pr_list_first(&s->uncounted)) != NULL;)
         cost += count_page(s, pr_list_entry(n, struct flow, count_link));
-    s->count_at = pr_mono_add(s->now.mono, SCHED_COUNT_MS);
+    s->count_at = pr_mono_add(s->now.mono, sched_background_pause_ms(s, SCHED_COUNT_MS));
 }

@@ -78,10 +78,11 @@ struct dest *sched_dest_open(struct sched *s, struct pr_slice destination, struc
     struct dest *d = pr_map_get_str(&s->dest_names, key);
     if (d != NULL)
         return d;
-    d = pr_new(struct dest);
-    d->key = pr_memdup(key.ptr, key.len);
+    d = pr_calloc(1, sizeof *d + key.len + 1);
+    memcpy(d->key, key.ptr, key.len);
     d->ref = (struct sched_dest_ref){id_alloc(s), pr_slice(d->key + pool.len + 1, destination.len),
                                      pr_slice(d->key, pool.len)};
+    d->name_hash = pr_hash(destination, 0);
     d->group = group_of(s, d->ref.destination);
     d->suspended = is_suspended(s, d);
     for (int c = 0; c < MAIL_CLASS_NR; c++)
@@ -107,12 +108,14 @@ static void sched_dest_destroy(struct sched *s, struct dest *d)
     sched_probe_dest_fini(s, d);
     s->dests[d->ref.id] = NULL;
     s->free_ids[s->n_dests - s->live_dests--] = d->ref.id;
-    pr_free(d->key);
     pr_free(d);
 }
 
 void sched_dest_touch(struct sched *s, struct dest *d)
 {
+    if (d->unhurried)
+        pr_list_remove(&d->dirty);
+    d->unhurried = false;
     if (!pr_list_linked(&d->dirty))
         pr_list_push_back(&s->dirty, &d->dirty);
 }
@@ -172,7 +175,9 @@ static uint32_t reportable(const struct dest *d)
 {
     if (only_issues(d))
         return d->demand == NULL ? 0 : PR_MIN(d->issuing, PR_MAX(d->reported, 1U));
-    return d->backlog > SCHED_BACKLOG_MAX ? SCHED_BACKLOG_MAX : (uint32_t)d->backlog;
+    /* A flow counts at most one scan, but lanes must tell a provider's millions from a small host's hundreds. */
+    uint64_t backlog = d->backlog >= SCHED_SCAN_MAX ? PR_MAX(d->backlog, d->rows) : d->backlog;
+    return (uint32_t)PR_MIN(backlog, (uint64_t)SCHED_BACKLOG_MAX);
 }
 
 static bool is_urgent(const struct dest *d)
@@ -234,6 +239,30 @@ void sched_demand_flush(struct sched *s)
     }
 }
 
+/* The news of 100,000 destinations would keep a lane from its replies, recalls and transactional mail for seconds. */
+void sched_demand_spread(struct sched *s)
+{
+    struct pr_list *it, *tmp;
+    size_t n = 0;
+    pr_list_foreach(it, tmp, &s->dirty) {
+        struct dest *d = pr_list_entry(it, struct dest, dirty);
+        if (++n <= SCHED_STEP_DESTS || PR_MAX(d->backlog, (uint64_t)d->reported) >= SCHED_SCAN_MAX || is_urgent(d))
+            continue;
+        pr_list_remove(&d->dirty);
+        pr_list_push_back(&s->unhurried, &d->dirty);
+        d->unhurried = true;
+    }
+}
+
+void sched_demand_unhurried(struct sched *s)
+{
+    if (s->now.mono.ms < s->unhurried_at.ms)
+        return;
+    for (int i = 0; i < SCHED_UNHURRIED_DESTS && !pr_list_empty(&s->unhurried); i++)
+        sched_dest_touch(s, pr_list_entry(s->unhurried.next, struct dest, dirty));
+    s->unhurried_at = pr_mono_add(s->now.mono, SCHED_UNHURRIED_MS);
+}
+
 void sched_demand_quiet(struct sched *s)
 {
     struct pr_list *n;
@@ -255,6 +284,7 @@ void sched_demand_again(struct sched *s)
         pr_list_remove(&d->quiet);
         sched_dest_touch(s, d);
     }
+    sched_demand_spread(s);
 }
 
 void sched_dest_wait(struct dest *d, struct pr_list *list)

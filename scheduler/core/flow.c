@@ -16,6 +16,23 @@ struct flow *sched_flow_find(const struct sched *s, uint32_t id)
     return pr_map_get(&s->flows, id);
 }
 
+/* Nearly all of the time would go into waiting for memory, so each step along the pointers is asked for ahead. */
+size_t sched_flow_page(const struct sched *s, size_t *cursor, struct flow *page[SCHED_FLOW_PAGE])
+{
+    enum { LINE = 64 };
+    size_t n = 0;
+    for (; n < SCHED_FLOW_PAGE && (page[n] = pr_map_next(&s->flows, cursor, NULL)) != NULL; n++)
+        for (size_t at = 0; at < sizeof *page[n]; at += LINE)
+            __builtin_prefetch((const char *)page[n] + at);
+    for (size_t i = 0; i < n; i++) {
+        __builtin_prefetch(&page[i]->queue->dest);
+        __builtin_prefetch(&page[i]->queue->parked_at);
+    }
+    for (size_t i = 0; i < n; i++)
+        __builtin_prefetch(&page[i]->queue->dest->rows);
+    return n;
+}
+
 struct flow *sched_flow_new(struct sched *s, const struct sched_flow_spec *spec)
 {
     struct flow *f = pr_new(struct flow);
@@ -252,6 +269,8 @@ static bool read_due(struct sched *s, struct flow *f, size_t limit, bool evict)
     struct sched_scan_end end = {0, UINT64_MAX};
     s->act->scan(s->data, &scan, s->scan_rows, &end);
     pr_assert(end.n <= limit);
+    if (f->cold && end.next_due_ms == UINT64_MAX)
+        sched_count_whole(s, f, s->scan_rows, end.n);
     s->n_cold -= f->cold;
     f->cold = false;
     for (size_t i = 0; i < end.n; i++) {

@@ -145,10 +145,17 @@ size_t sched_dest_list(const struct sched *s, uint32_t *cursor, struct sched_des
 
 size_t sched_dest_sizes(const struct sched *s, uint32_t *cursor, struct sched_dest_size *out, size_t cap)
 {
+    enum { AHEAD = 16 };
     size_t n = 0, i = *cursor;
-    for (; i < s->n_dests && n < cap; i++)
-        if (s->dests[i] != NULL)
-            out[n++] = (struct sched_dest_size){s->dests[i]->ref, s->dests[i]->rows};
+    for (; i < s->n_dests && n < cap; i++) {
+        const struct dest *d = s->dests[i], *later = i + AHEAD < s->n_dests ? s->dests[i + AHEAD] : NULL;
+        if (later != NULL) {
+            __builtin_prefetch(&later->ref);
+            __builtin_prefetch(&later->rows);
+        }
+        if (d != NULL)
+            out[n++] = (struct sched_dest_size){d->ref, d->rows, d->name_hash};
+    }
     *cursor = i < s->n_dests ? (uint32_t)i : 0;
     return n;
 }
@@ -159,13 +166,12 @@ uint64_t sched_flow_rows(const struct sched *s, uint32_t flow)
     return f == NULL ? 0 : f->rows;
 }
 
-struct sched_flow_info sched_flow_info(const struct sched *s, uint32_t flow)
+static struct sched_flow_info info_of(const struct sched *s, const struct flow *f)
 {
     enum { MINUTE_MS = 60 * 1000 };
-    const struct flow *f = sched_flow_find(s, flow);
     struct sched_flow_info info = {.rows = f->rows, .last_due_ms = sched_dues_last_ms(&f->dues), .counted = f->counted};
     struct quota_wait wait = {0};
-    info.later = PR_MIN(sched_dues_later(&f->dues, s->now.wall), f->rows);
+    info.later = PR_MIN(sched_dues_later(&f->dues, s->now.wall), info.rows);
     if (info.later > 0)
         info.last = PR_MIN(sched_dues_later(&f->dues, (pr_wall){info.last_due_ms - MINUTE_MS}), info.later);
     info.issued = f->jobs - f->ring_n;
@@ -176,6 +182,38 @@ struct sched_flow_info sched_flow_info(const struct sched *s, uint32_t flow)
     info.restrained = sched_tenant_stop(f->tenant, f->class_) != NULL;
     info.failing = f->queue->dest->site_failures > 0;
     return info;
+}
+
+struct sched_flow_info sched_flow_info(const struct sched *s, uint32_t flow)
+{
+    return info_of(s, sched_flow_find(s, flow));
+}
+
+void sched_flow_label(struct sched *s, uint32_t flow, struct sched_flow_label label)
+{
+    struct flow *f = sched_flow_find(s, flow);
+    f->way = label.way;
+    f->provider = label.provider;
+    f->diverted = label.diverted;
+}
+
+size_t sched_flow_list(const struct sched *s, uint32_t *cursor, struct sched_listed_flow out[SCHED_FLOW_PAGE])
+{
+    struct flow *page[SCHED_FLOW_PAGE];
+    size_t it = *cursor, n = sched_flow_page(s, &it, page);
+    for (size_t i = 0; i < n; i++) {
+        const struct flow *f = page[i];
+        out[i] = (struct sched_listed_flow){.flow = f->id,
+                                            .label = {f->way, f->provider, f->diverted},
+                                            .class_ = (enum mail_class)f->class_,
+                                            .campaign_id = f->tenant->id,
+                                            .campaign_flows = f->tenant->refs,
+                                            .dest_rows = f->queue->dest->rows,
+                                            .dest_hash = f->queue->dest->name_hash,
+                                            .info = info_of(s, f)};
+    }
+    *cursor = n == SCHED_FLOW_PAGE ? (uint32_t)it : 0;
+    return n;
 }
 
 size_t sched_tenant_list(const struct sched *s, size_t *cursor, struct sched_tenant_info *out, size_t cap)

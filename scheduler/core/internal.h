@@ -34,6 +34,8 @@ enum {
     SCHED_TICK_FLOWS = 128, SCHED_TICK_WAITING = 256, SCHED_STEP_WAITING = 32, SCHED_STEP_DESTS = 1024,
     SCHED_LOAD_SCANS = 8,
     SCHED_COUNT_ROWS = 2048, SCHED_COUNT_MS = 5, /* background counting: after so many rows, a pause of so many ms */
+    SCHED_BUSY_JOBS = 16, SCHED_BUSY_FACTOR = 5, /* with so many in flight, such pauses are so much longer */
+    SCHED_UNHURRIED_DESTS = 128, SCHED_UNHURRIED_MS = 10,
     SCHED_SEEK_ROWS = 32,          /* to begin a scan costs as much as to read so many */
 };
 
@@ -82,11 +84,13 @@ struct flow {
     bool counted : 1;     /* `rows` is exact; until then it leaves out rows that the scan will count */
     bool more : 1;        /* the last scan stopped before the end of the due rows */
     bool unreached : 1;   /* an attempt under this leader has reached no host */
+    bool provider : 1, diverted : 1; /* with `way`: its sched_flow_label */
     uint16_t window;
     uint16_t ring_n;
     uint16_t drained;     /* jobs issued since drain_start */
     uint32_t jobs;        /* number in memory, in any state */
-    uint64_t rows;
+    uint32_t rows;
+    uint32_t way;
     struct dues dues;     /* of rows: those that are not due yet */
     struct queue *queue;
     struct campaign *campaign;
@@ -186,7 +190,6 @@ struct dest_watch {
 struct dest {
     struct sched_dest_ref ref;
     struct group *group;
-    char *key; /* pool NUL destination */
     struct dest_class classes[MAIL_CLASS_NR];
     uint64_t vtime;
     struct pr_list credits;  /* those with jobs available */
@@ -206,11 +209,13 @@ struct dest {
     pr_mono quiet_since;     /* since when the backlog has been lower than reported */
     struct pr_list dirty, quiet, waiting; /* waiting: for capacity, or for its next turn */
     struct pr_list flows;
-    uint64_t rows;
+    uint64_t rows, name_hash;
     uint32_t site_failures;
     bool reported_urgent;
+    bool unhurried;          /* `dirty` is in that list */
     bool suspended;
     uint64_t failed_bytes;   /* size of the message in the last failure */
+    char key[];              /* pool NUL destination */
 };
 
 struct credit {
@@ -289,6 +294,8 @@ struct sched {
     struct pr_list over_share; /* tenants */
     size_t shared_jobs;        /* see sched_share_jobs */
     struct pr_list dirty, quiet, waiting, again, blocked, refused, quarantined;
+    struct pr_list unhurried; /* destinations that become dirty a few at a time */
+    pr_mono unhurried_at;
     pr_mono check_at;
     uint32_t watch_cursor;
     bool checking;
@@ -353,6 +360,8 @@ uint64_t sched_campaigns_due(const struct queue *q);
 
 /* flow.c */
 struct flow *sched_flow_find(const struct sched *s, uint32_t id);
+/* The next flows from *cursor on, which begins at 0; 0: there are no more. */
+size_t sched_flow_page(const struct sched *s, size_t *cursor, struct flow *page[SCHED_FLOW_PAGE]);
 /* Updates timer, heap, backlog and lists. Call it after any change of the flow. */
 void sched_flow_update(struct sched *s, struct flow *f);
 /* Reads rows until some are ready or none is due. May evict other jobs to make room. False: stopped early (the pool is
@@ -391,6 +400,9 @@ void sched_demand_report(struct sched *s, struct dest *d);
 void sched_demand_joined(const struct flow *f);
 void sched_demand_flush(struct sched *s);
 void sched_demand_quiet(struct sched *s);
+/* A change has touched many destinations at once. Lanes hear of the small ones later, a few at a time. */
+void sched_demand_spread(struct sched *s);
+void sched_demand_unhurried(struct sched *s);
 /* Reports all demand again. */
 void sched_demand_again(struct sched *s);
 void sched_dest_wait(struct dest *d, struct pr_list *list);
@@ -429,6 +441,8 @@ void sched_count_row(struct sched *s, struct flow *f, const struct sched_key *ke
 void sched_count_move(struct sched *s, const struct flow *f, int by);
 void sched_count_regroup(struct sched *s);
 void sched_count_step(struct sched *s);
+/* The first read of a cold flow has found all its rows. */
+void sched_count_whole(struct sched *s, struct flow *f, const struct sched_row *rows, size_t n);
 
 /* flush.c */
 /* False if the row was filed after the start of the pass. */

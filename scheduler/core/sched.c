@@ -58,6 +58,7 @@ static void state_init(struct sched *s)
     sched_demands_init(&s->demands);
     pr_list_init(&s->dirty);
     pr_list_init(&s->quiet);
+    pr_list_init(&s->unhurried);
     pr_list_init(&s->loaded);
     pr_list_init(&s->over_share);
     pr_list_init(&s->waiting);
@@ -116,7 +117,6 @@ static void state_fini(struct sched *s)
         if (s->dests[i] == NULL)
             continue;
         sched_probe_dest_fini(s, s->dests[i]);
-        pr_free(s->dests[i]->key);
         pr_free(s->dests[i]);
     }
     pr_free(s->dests);
@@ -144,7 +144,7 @@ void sched_start(struct sched *s, struct pr_now now, uint64_t term)
     s->attempt_seq = 0;
     pr_timerq_init(&s->due, now.wall.ms);
     sched_probes_start(s);
-    s->check_at = s->count_at = now.mono;
+    s->check_at = s->count_at = s->unhurried_at = now.mono;
 }
 
 void sched_stop(struct sched *s)
@@ -340,6 +340,7 @@ void sched_tick(struct sched *s, struct pr_now now)
         dispatch_waiting(s, &s->waiting, SCHED_TICK_WAITING);
         sched_share_wake(s, SCHED_TICK_WAITING);
         sched_demand_quiet(s);
+        sched_demand_unhurried(s);
         sched_demand_tick(s);
         sched_probes_tick(s);
         sched_count_step(s);
@@ -381,6 +382,8 @@ pr_mono sched_deadline(const struct sched *s)
         t = earlier(t, pr_list_entry(s->refused.next, struct job, link)->wake_ms);
     if (!pr_list_empty(&s->quiet))
         t = earlier(t, pr_list_entry(s->quiet.next, struct dest, quiet)->quiet_since.ms + SCHED_QUIET_MS);
+    if (!pr_list_empty(&s->unhurried))
+        t = earlier(t, s->unhurried_at.ms);
     if (!s->checking)
         t = earlier(t, s->check_at.ms);
     if (!pr_list_empty(&s->uncounted))

@@ -382,7 +382,7 @@ size_t sched_dest_list(const struct sched *s, uint32_t *cursor, struct sched_des
 /* The same without a look at their flows, which takes most of the time. */
 struct sched_dest_size {
     struct sched_dest_ref ref;
-    uint64_t rows;
+    uint64_t rows, name_hash; /* pr_hash of the destination, with the seed 0 */
 };
 size_t sched_dest_sizes(const struct sched *s, uint32_t *cursor, struct sched_dest_size *out, size_t cap);
 /* Also those of jobs; 0 for an unknown flow. */
@@ -398,6 +398,28 @@ struct sched_flow_info {
     bool failing;               /* the last attempt at its destination was a site failure */
 };
 struct sched_flow_info sched_flow_info(const struct sched *s, uint32_t flow);
+/* What the shell knows of a flow. The core only keeps it, so that a census needs no look at the shell's own record. */
+struct sched_flow_label {
+    uint32_t way;  /* a hash of pool and source */
+    bool provider; /* the recipients' destination is one */
+    bool diverted; /* the mail goes to a relay instead */
+};
+void sched_flow_label(struct sched *s, uint32_t flow, struct sched_flow_label label);
+struct sched_listed_flow {
+    uint32_t flow;
+    struct sched_flow_label label;
+    enum mail_class class_;
+    uint64_t campaign_id, campaign_flows; /* of its tenant if it has no campaign */
+    uint64_t dest_rows, dest_hash;        /* as in sched_dest_size */
+    struct sched_flow_info info;
+};
+/* Works like sched_dest_list. */
+enum { SCHED_FLOW_PAGE = 32 };
+size_t sched_flow_list(const struct sched *s, uint32_t *cursor, struct sched_listed_flow out[SCHED_FLOW_PAGE]);
+/* A new leader has not counted all rows yet. */
+bool sched_is_counting(const struct sched *s);
+/* The pause between two steps of reading in the background: longer than this while mail is being sent. */
+uint64_t sched_background_pause_ms(const struct sched *s, uint64_t least_ms);
 /* Works like sched_dest_list, but no event may come between the calls. A tenant is known while it has flows. */
 struct sched_tenant_info {
     struct pr_slice tenant; /* borrowed until the next event */

@@ -95,8 +95,19 @@ static void arrange(struct sched *s, struct flow *f)
     }
 }
 
+static void arrange_all(struct sched *s)
+{
+    struct flow *page[SCHED_FLOW_PAGE];
+    size_t cursor = 0;
+    for (size_t n; (n = sched_flow_page(s, &cursor, page)) > 0;)
+        for (size_t i = 0; i < n; i++)
+            if (page[i]->tenant->changed || page[i]->tenant->turns->changed)
+                arrange(s, page[i]);
+}
+
 static void apply(struct sched *s)
 {
+    bool any_changed = false;
     size_t it = 0;
     for (struct tenant *t; (t = pr_map_next(&s->tenants, &it, NULL)) != NULL;) {
         const struct tenant_stop *before[2] = {t->stop[0], t->stop[1]};
@@ -105,16 +116,18 @@ static void apply(struct sched *s)
         t->changed = before[0] != t->stop[0] || before[1] != t->stop[1];
         if (t->changed && is_of_hours(before[0]))
             t->opened_ms = s->now.wall.ms;
+        any_changed = any_changed || t->changed;
         t->rate_changed = t->changed && (was_slowed || is_slowed(t));
     }
-    it = 0;
-    for (struct flow *f; (f = pr_map_next(&s->flows, &it, NULL)) != NULL;)
-        if (f->tenant->changed || f->tenant->turns->changed)
-            arrange(s, f);
-    it = 0;
-    for (struct flow *f; (f = pr_map_next(&s->flows, &it, NULL)) != NULL;)
-        if (f->tenant->changed && !sched_flow_is_stopped(f))
-            sched_dispatch(s, f->queue->dest);
+    if (!any_changed)
+        return;
+    arrange_all(s);
+    for (struct pr_list *l = s->lanes.next; l != &s->lanes; l = l->next) {
+        struct pr_list *credits = &pr_list_entry(l, struct lane, link)->credits;
+        for (struct pr_list *c = credits->next; c != credits; c = c->next)
+            sched_dispatch(s, pr_list_entry(c, struct credit, of_lane)->dest);
+    }
+    sched_demand_spread(s);
 }
 
 static void look_ahead(struct sched *s)

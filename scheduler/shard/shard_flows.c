@@ -1,7 +1,10 @@
 #include "scheduler/shard/shard_flows.h"
 
+#include <stdlib.h>
+
 #include "common/base/assert.h"
 #include "common/conf/delivery/pool_relay.h"
+#include "common/conf/delivery/pool_rules.h"
 #include "scheduler/shard/limits/shard_blocked.h"
 #include "scheduler/shard/limits/shard_pools.h"
 #include "scheduler/shard/limits/shard_room.h"
@@ -163,13 +166,13 @@ static const struct pr_conf_source *source_for(struct shard *s, struct flow_entr
 
 bool sched_shard_flow_fails_over(struct shard *s, const struct flow_entry *f, const struct pr_conf_source *relay)
 {
-    struct search x = {s, f, f->refusing != NULL ? f->refusing : f->destination, .failed = relay};
+    struct search x = {s, f, sched_shard_flow_receiver(f), .failed = relay};
     return failed_relay(s, f) == NULL && find_source(&x, is_unblocked) != NULL;
 }
 
 bool sched_shard_flow_has_quicker(struct shard *s, const struct flow_entry *f)
 {
-    struct search x = {s, f, .destination = f->refusing != NULL ? f->refusing : f->destination};
+    struct search x = {s, f, .destination = sched_shard_flow_receiver(f)};
     return sched_shard_flow_is_watched(f) && find_quick(&x) != NULL;
 }
 
@@ -198,6 +201,18 @@ static void find_way(struct shard *s, struct flow_entry *f, char **ret_destinati
 
 static bool same(const char *a, const char *b) { return a == b || (a != NULL && b != NULL && strcmp(a, b) == 0); }
 
+static void label(struct shard *s, const struct flow_entry *f)
+{
+    const struct pr_conf_pool *pool = pr_config_pool_of(s->config, f->pool, f->domain);
+    const struct pr_slice receiver = pr_slice_str(sched_shard_flow_receiver(f));
+    uint64_t way = pr_hash(pr_slice_str(f->source), pr_hash(f->tried, sched_shard_warmup_is_exempt(f)));
+    way = pr_hash(pr_slice_str(pool == NULL ? "" : pool->name), way);
+    way = pr_hash(pr_slice_str(f->refusing == NULL ? "" : f->destination), way);
+    sched_flow_label(
+        s->sched, f->flow_id,
+        (struct sched_flow_label){(uint32_t)way, pr_config_provider(s->config, receiver) != NULL, f->refusing != NULL});
+}
+
 void sched_shard_flow_added(struct shard *s, const struct pr_fsm_flow *flow, bool cold)
 {
     struct flow_entry *f = pr_new(struct flow_entry);
@@ -223,6 +238,7 @@ void sched_shard_flow_added(struct shard *s, const struct pr_fsm_flow *flow, boo
         .cold = cold,
     };
     sched_flow_added(s->sched, sched_shard_now(s), &spec);
+    label(s, f);
     if (sched_shard_warmup_counted(s, f, f->source))
         sched_flow_counted(s->sched, sched_shard_now(s), f->flow_id, true);
     if (!cold)
@@ -264,6 +280,7 @@ bool sched_shard_flow_arrange(struct shard *s, struct flow_entry *f)
     f->destination = now.destination;
     f->source = now.source;
     f->refusing = now.refusing;
+    label(s, f);
     sched_shard_slow_paths_list(s, f, moved);
     bool counted = sched_shard_warmup_counted(s, f, f->source);
     if (!counted) /* before it reaches a source that has not counted it */
@@ -331,12 +348,24 @@ void sched_shard_sources_look(struct shard *s)
 
 static void init(struct shard *s) { pr_map_init(&s->flow_ids, pr_rng_next(&s->rng)); }
 
+static int ascending(const void *a, const void *b)
+{
+    return (*(const uint32_t *)a > *(const uint32_t *)b) - (*(const uint32_t *)a < *(const uint32_t *)b);
+}
+
+/* The core reads them in this order, which is the store's. It also begins with the large ones, which came early. */
 static void take_over(struct shard *s)
 {
+    SHARD_ARRAY(uint32_t) ids = {0};
     size_t it = 0;
     (void)find_sources(s);
     for (const struct pr_fsm_flow *f; (f = pr_fsm_flow_next(s->fsm, &it)) != NULL;)
-        sched_shard_flow_added(s, f, true);
+        *SHARD_APPEND(ids) = f->flow_id;
+    if (ids.n > 0)
+        qsort(ids.items, ids.n, sizeof *ids.items, ascending);
+    for (size_t i = 0; i < ids.n; i++)
+        sched_shard_flow_added(s, pr_fsm_flow(s->fsm, ids.items[i]), true);
+    pr_free(ids.items);
 }
 
 static void configure(struct shard *s)

@@ -26,6 +26,12 @@ struct flow_entry {
     bool dropping;         /* a command to drop it is on its way: no job may be reserved for it */
 };
 
+/* The recipients' destination, also while a relay takes the mail. */
+static inline const char *sched_shard_flow_receiver(const struct flow_entry *f)
+{
+    return f->refusing != NULL ? f->refusing : f->destination;
+}
+
 void sched_shard_flow_added(struct shard *s, const struct pr_fsm_flow *flow, bool cold);
 void sched_shard_flow_dropped(struct shard *s, const struct pr_fsm_flow *flow);
 /* Arranges all flows. */

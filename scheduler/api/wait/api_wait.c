@@ -19,7 +19,7 @@
 #include "scheduler/storage/queue/campaigns/campaign_rows.h"
 
 enum { DOMAINS_MAX = 51, LOOKUPS_MS = 5000, NAMES_BYTES = 3000, TOLERANCE_MS = 60 * 1000, NEGLIGIBLE_PART = 10 };
-enum { FLOW_US = 5, BATCH_US = 50 }; /* roughly what the shards' threads spend on each */
+enum { FLOWS_PER_US = 8, BATCH_US = 50 }; /* roughly, on the shards' threads */
 
 struct question {
     struct wait_facts facts;
@@ -206,7 +206,7 @@ static void select_batches(struct question *q, json_t *all)
         if (pr_tree_flag(b, "asked"))
             pr_tree_put(asked_flows, flow, json_true());
         q->incomplete = q->incomplete || pr_tree_flag(b, "uncounted");
-        pr_http_charge(q->req, wait_number(b, "flows") * FLOW_US + wait_number(b, "shards") * BATCH_US);
+        pr_http_charge(q->req, wait_number(b, "flows") / FLOWS_PER_US + wait_number(b, "shards") * BATCH_US);
         (void)json_array_append(q->facts.batches, b);
     }
     json_object_foreach (all, key, b)

@@ -1,4 +1,6 @@
-/* Counts a shard's waiting mail in batches, from its flows. One message of each batch is read as a sample. */
+/* Counts a shard's waiting mail in batches, from its flows. One message of each batch is read as a sample. There
+ * may be a million flows, so only the first of each kind is looked at closely, and small destinations share a batch. */
+#include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/conf/delivery/pool_rules.h"
 #include "common/sys/clock.h"
@@ -9,8 +11,9 @@
 #include "scheduler/shard/mail/shard_lifetime.h"
 
 enum {
-    FEW_BATCHES = 256, /* beyond these, a new batch needs a provider or a large flow */
-    LARGE_FLOW = 64,
+    FEW = 256,          /* a campaign with so few flows has a batch for each, while there are so few batches */
+    LARGE_ROWS = 64,    /* otherwise a batch needs a provider, or a path with so many rows */
+    LARGE_PART = 256,   /* and with this part of the shard's */
     AHEAD_MAX = 200000, /* rows that are read to find a message's place in its flow */
 };
 
@@ -130,40 +133,99 @@ static void describe_flow(json_t *batch, const char *key, const struct flow_entr
     pr_tree_put(batch, "source", json_string(f->source));
 }
 
-static const char *receiver_of(const struct flow_entry *f)
+struct tally {
+    json_t *batch; /* borrowed */
+    uint64_t rows, flows, issued, earlier, due_ms;
+};
+
+struct census {
+    json_t *batches;
+    struct pr_map by_key, by_kind; /* -> struct tally; the first owns them */
+    uint64_t asked;                /* as receiver_of returns it */
+    uint64_t large_rows;
+    bool begun;
+};
+
+static uint64_t receiver_of(const struct shard *s, const struct sched_listed_flow *f)
 {
-    return f->refusing != NULL ? f->refusing : f->destination;
+    if (!f->label.diverted)
+        return f->dest_hash;
+    return sched_admin_hash(pr_slice_str(sched_shard_flow_receiver(pr_map_get(&s->flow_ids, f->flow))));
 }
 
-static void increase(json_t *batch, const char *member, uint64_t by)
+static bool has_own_batch(const struct census *c, const struct shard *s, const struct sched_listed_flow *f)
 {
-    pr_tree_put(batch, member, json_integer(pr_tree_number(batch, member) + (json_int_t)by));
+    return f->label.provider || (f->label.diverted ? f->info.rows : f->dest_rows) >= c->large_rows ||
+           receiver_of(s, f) == c->asked;
 }
 
-static void count(json_t *census, struct shard *s, const struct flow_entry *f, const struct sched_flow_info *info,
-                  bool later)
+/* Flows of the same kind have the same key. */
+static uint64_t kind_of(const struct shard *s, const struct sched_listed_flow *f, bool later, bool own)
 {
-    json_t *batches = json_object_get(census, "batches");
-    const char *key = key_of(s, f, info, later, receiver_of(f));
-    if (json_object_size(batches) >= FEW_BATCHES && info->rows < LARGE_FLOW && json_object_get(batches, key) == NULL &&
-        strcmp(receiver_of(f), pr_tree_text(census, "destination")) != 0 &&
-        pr_config_provider(s->config, pr_slice_str(receiver_of(f))) == NULL)
-        key = key_of(s, f, info, later, WAIT_SMALL_DESTINATIONS);
-    json_t *batch = json_object_get(batches, key);
-    bool is_new = batch == NULL;
-    if (is_new) {
-        batch = json_object();
-        describe_flow(batch, key, f);
-        increase(batch, "shards", 1);
-        (void)json_object_set_new_nocheck(batches, key, batch);
+    const struct sched_flow_info *info = &f->info;
+    const bool flags[] = {later, own, info->limited, info->limited_everywhere, info->unanswered, info->counted};
+    uint64_t kind = f->campaign_id * MAIL_CLASS_NR + f->class_;
+    for (size_t i = 0; i < PR_ARRAY_LEN(flags); i++)
+        kind = kind << 1 | flags[i];
+    return pr_hash_u64(kind) ^ f->label.way ^ (own ? receiver_of(s, f) : 0);
+}
+
+static void take_sample(struct tally *t, struct shard *s, const struct sched_listed_flow *f, bool later)
+{
+    (void)json_object_update_new(t->batch, sched_wait_sample(s, f->flow, later ? f->info.last_due_ms : 0));
+    t->due_ms = wait_number(t->batch, "due_ms");
+}
+
+static struct tally *open_tally(struct census *c, struct shard *s, const struct sched_listed_flow *f, bool later,
+                                bool own)
+{
+    const struct flow_entry *entry = pr_map_get(&s->flow_ids, f->flow);
+    const char *key =
+        key_of(s, entry, &f->info, later, own ? sched_shard_flow_receiver(entry) : WAIT_SMALL_DESTINATIONS);
+    struct tally *t = pr_map_get_str(&c->by_key, pr_slice_str(key));
+    if (t == NULL) {
+        t = pr_new(struct tally);
+        t->batch = json_object();
+        describe_flow(t->batch, key, entry);
+        take_sample(t, s, f, later);
+        (void)json_object_set_new_nocheck(c->batches, key, t->batch);
+        (void)pr_map_put_str(&c->by_key, pr_slice_str(key), t);
     }
-    if (is_new || (later && info->last_due_ms + (uint64_t)sched_shard_ahead_ms(s) > wait_number(batch, "due_ms")))
-        (void)json_object_update_new(batch, sched_wait_sample(s, f->flow_id, later ? info->last_due_ms : 0));
-    increase(batch, "rows", later ? info->later : info->rows - info->later);
-    (void)json_object_set(batch, "most_in_shard", json_object_get(batch, "rows"));
-    increase(batch, "flows", 1);
-    increase(batch, "issued", later ? 0 : info->issued);
-    increase(batch, "earlier", later ? info->later - info->last : 0);
+    (void)pr_map_put(&c->by_kind, kind_of(s, f, later, own), t);
+    return t;
+}
+
+static struct tally *tally_of(struct census *c, struct shard *s, const struct sched_listed_flow *f, bool later)
+{
+    bool of_few = f->campaign_flows <= FEW, own = has_own_batch(c, s, f);
+    struct tally *t = pr_map_get(&c->by_kind, kind_of(s, f, later, own || of_few));
+    if (t == NULL && of_few && !own) {
+        own = pr_map_count(&c->by_key) < FEW;
+        t = own ? NULL : pr_map_get(&c->by_kind, kind_of(s, f, later, false));
+    }
+    return t != NULL ? t : open_tally(c, s, f, later, own);
+}
+
+static void count(struct census *c, struct shard *s, const struct sched_listed_flow *f, bool later)
+{
+    const struct sched_flow_info *info = &f->info;
+    struct tally *t = tally_of(c, s, f, later);
+    if (later && info->last_due_ms + (uint64_t)sched_shard_ahead_ms(s) > t->due_ms)
+        take_sample(t, s, f, true);
+    t->rows += later ? info->later : info->rows - info->later;
+    t->flows++;
+    t->issued += later ? 0 : info->issued;
+    t->earlier += later ? info->later - info->last : 0;
+}
+
+static void write_tallies(const struct census *c)
+{
+    size_t it = 0;
+    for (const struct tally *t; (t = pr_map_next(&c->by_key, &it, NULL)) != NULL;)
+        (void)json_object_update_new(t->batch,
+                                     json_pack("{s:i,s:I,s:I,s:I,s:I,s:I}", "shards", 1, "rows", (json_int_t)t->rows,
+                                               "most_in_shard", (json_int_t)t->rows, "flows", (json_int_t)t->flows,
+                                               "issued", (json_int_t)t->issued, "earlier", (json_int_t)t->earlier));
 }
 
 /* Empty: the pool's mail is not divided among its sources. */
@@ -177,32 +239,62 @@ static const char *drawn_source(const struct shard *s, const struct flow_entry *
     return weighted > 1 && source != NULL ? source->name : "";
 }
 
-static void visit(void *census, struct shard *s, const struct flow_entry *f)
+/* So far the batches are those of add_message. */
+static void describe_message(struct shard *s, json_t *batches)
 {
-    const struct sched_flow_info info = sched_flow_info(s->sched, f->flow_id);
-    json_t *message = json_object_get(json_object_get(census, "batches"), pr_arena_printf(&s->turn, "%u", f->flow_id));
-    if (message != NULL) {
-        describe_flow(message, key_of(s, f, &info, false, receiver_of(f)), f);
+    const char *key;
+    json_t *message;
+    json_object_foreach (batches, key, message) {
+        uint32_t flow = 0;
+        const struct flow_entry *f =
+            pr_parse_u32(pr_slice_str(key), UINT32_MAX, &flow) == 0 ? pr_map_get(&s->flow_ids, flow) : NULL;
+        if (f == NULL)
+            continue;
+        const struct sched_flow_info info = sched_flow_info(s->sched, flow);
+        uint64_t in_flow = wait_reason_of(message) == WAIT_NONE ? info.rows - info.later : info.rows;
+        describe_flow(message, key_of(s, f, &info, false, sched_shard_flow_receiver(f)), f);
         pr_tree_put(message, "flushing", json_boolean(info.flushing));
         pr_tree_put(message, "drawn", json_string(drawn_source(s, f)));
-        increase(message, "in_flow", wait_reason_of(message) == WAIT_NONE ? info.rows - info.later : info.rows);
+        pr_tree_put(message, "in_flow", json_integer((json_int_t)in_flow));
     }
-    if (info.rows > info.later || !info.counted)
-        count(census, s, f, &info, false);
-    if (info.later > 0)
-        count(census, s, f, &info, true);
 }
 
-static void free_census(void *census) { json_decref(census); }
+static void visit(void *census, struct shard *s, const struct sched_listed_flow *f)
+{
+    struct census *c = census;
+    if (!c->begun) {
+        describe_message(s, c->batches);
+        c->large_rows = PR_MAX(pr_fsm_counters(s->fsm)->groups_waiting / LARGE_PART, (uint64_t)LARGE_ROWS);
+        c->begun = true;
+    }
+    if (f->info.rows > f->info.later || !f->info.counted)
+        count(c, s, f, false);
+    if (f->info.later > 0)
+        count(c, s, f, true);
+}
+
+static void free_census(void *census)
+{
+    struct census *c = census;
+    json_decref(c->batches);
+    pr_map_fini_all(&c->by_key);
+    pr_map_fini(&c->by_kind);
+    pr_free(c);
+}
 
 json_t *sched_wait_census(struct shard *s, struct pr_slice destination, uint64_t msg_id)
 {
     struct admin_request *r = sched_admin_request_new(ADMIN_DESTINATIONS);
-    json_t *batches = json_object(), *census = json_pack("{s:o}", "batches", batches);
-    pr_tree_put(census, "destination", json_stringn(destination.ptr, destination.len));
-    add_message(s, msg_id, batches);
-    r->listing.visitor = (struct admin_visitor){visit, free_census, census};
-    batches = sched_admin_request_run(s, r, API_TIMEOUT_MS) == 0 ? json_incref(batches) : NULL;
+    struct census *c = pr_new(struct census);
+    json_t *batches = NULL;
+    *c = (struct census){json_object(), .asked = sched_admin_hash(destination)};
+    add_message(s, msg_id, c->batches);
+    r->listing.visitor = (struct admin_visitor){visit, free_census, c};
+    if (sched_admin_request_run(s, r, API_TIMEOUT_MS) == 0) {
+        write_tallies(c);
+        batches = c->batches;
+        c->batches = NULL; /* the shard's thread may free the rest */
+    }
     sched_admin_request_unref(r);
     return batches;
 }

@@ -11,7 +11,6 @@
 #include "scheduler/state/suspension.h"
 #include "scheduler/storage/queue/queue_read.h"
 
-struct flow_entry;
 struct shard;
 
 enum admin_action {
@@ -80,7 +79,7 @@ struct admin_suspension {
 };
 /* Sees every flow, on the shard's thread. */
 struct admin_visitor {
-    void (*visit)(void *data, struct shard *s, const struct flow_entry *f);
+    void (*visit)(void *data, struct shard *s, const struct sched_listed_flow *f);
     void (*free)(void *data); /* called with the request's last reference */
     void *data;
 };

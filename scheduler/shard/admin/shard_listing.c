@@ -9,8 +9,8 @@
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_flows.h"
 
-/* A flow costs little. And after a start each turn takes long, because the leader reads its flows, so there must be few turns. */
-enum { PAGE = 256, PAGES_PER_TURN = 16, PAGES_OF_FLOWS_PER_TURN = 256 };
+/* A size costs little. And after a start each turn takes long, because the leader reads its flows, so there must be few turns. */
+enum { PAGE = 256, PAGES_PER_TURN = 16, PAGES_OF_SIZES_PER_TURN = 256 };
 
 static void set_names(struct admin_destination *d, struct pr_slice name, struct pr_slice source)
 {
@@ -96,13 +96,13 @@ static void list_tenants(struct shard *s, struct admin_request *r)
 
 uint64_t sched_admin_hash(struct pr_slice destination) { return pr_hash(destination, 0); }
 
-static void add_size(struct admin_request *r, struct pr_slice name, uint64_t rows, uint32_t flow)
+static void add_size(struct admin_request *r, uint64_t name_hash, uint64_t rows, uint32_t flow)
 {
     if (rows == 0)
         return;
     if ((r->listing.n_sizes & (r->listing.n_sizes - 1)) == 0)
         r->listing.sizes = pr_realloc(r->listing.sizes, PR_MAX(r->listing.n_sizes * 2, (size_t)1) * sizeof *r->listing.sizes);
-    r->listing.sizes[r->listing.n_sizes++] = (struct admin_size){sched_admin_hash(name), (uint32_t)PR_MIN(rows, (uint64_t)UINT32_MAX), flow};
+    r->listing.sizes[r->listing.n_sizes++] = (struct admin_size){name_hash, (uint32_t)PR_MIN(rows, (uint64_t)UINT32_MAX), flow};
 }
 
 static void count_ages(struct shard *s, struct admin_request *r)
@@ -129,10 +129,10 @@ static void list_flows(struct shard *s, struct admin_request *r)
     for (size_t i = 0; i < n; i++) {
         const struct flow_entry *f = page[i];
         struct pr_slice name = r->listing.flows == ADMIN_FLOWS_BY_DOMAIN ? pr_mail_key_domain(f->domain)
-                                                                 : pr_slice_str(f->refusing != NULL ? f->refusing : f->destination);
+                                                                 : pr_slice_str(sched_shard_flow_receiver(f));
         if (r->listing.flows == ADMIN_FLOWS_BY_TENANT)
             name = pr_mail_tenant_of(f->tenant);
-        add_size(r, name, sched_flow_rows(s->sched, f->flow_id), f->flow_id);
+        add_size(r, sched_admin_hash(name), sched_flow_rows(s->sched, f->flow_id), f->flow_id);
     }
     r->listing.cursor = n == PAGE ? (uint32_t)it : 0;
     if (r->listing.cursor == 0)
@@ -141,16 +141,17 @@ static void list_flows(struct shard *s, struct admin_request *r)
 
 static void visit_flows(struct shard *s, struct admin_listing *l)
 {
-    enum { VISITS = PAGE / 8 }; /* a visit takes some microseconds */
-    size_t it = l->cursor, n = 0;
-    for (const struct flow_entry *f; n < VISITS && (f = pr_map_next(&s->flow_ids, &it, NULL)) != NULL; n++)
-        l->visitor.visit(l->visitor.data, s, f);
-    l->cursor = n == VISITS ? (uint32_t)it : 0;
+    struct sched_listed_flow page[SCHED_FLOW_PAGE];
+    size_t seen = 0;
+    do {
+        size_t n = sched_flow_list(s->sched, &l->cursor, page);
+        for (size_t i = 0; i < n; i++, seen++)
+            l->visitor.visit(l->visitor.data, s, &page[i]);
+    } while (l->cursor != 0 && seen < PAGE);
 }
 
-static bool is_wanted(const struct admin_request *r, struct pr_slice destination)
+static bool is_wanted(const struct admin_request *r, uint64_t hash)
 {
-    uint64_t hash = sched_admin_hash(destination);
     size_t from = 0, to = r->listing.n_only;
     while (from < to) {
         size_t middle = from + (to - from) / 2;
@@ -172,8 +173,8 @@ static void list_some(struct shard *s, struct admin_request *r)
     size_t n = sched_dest_sizes(s->sched, &r->listing.cursor, page, PAGE);
     for (size_t i = 0; i < n; i++)
         if (r->listing.sizes_only)
-            add_size(r, page[i].ref.destination, page[i].rows, 0);
-        else if (is_wanted(r, page[i].ref.destination) && sched_dest_get(s->sched, page[i].ref.destination, page[i].ref.pool, &d) == 0)
+            add_size(r, page[i].name_hash, page[i].rows, 0);
+        else if (is_wanted(r, page[i].name_hash) && sched_dest_get(s->sched, page[i].ref.destination, page[i].ref.pool, &d) == 0)
             list_path(r, &d);
 }
 
@@ -191,7 +192,8 @@ static void list_all(struct shard *s, struct admin_request *r)
 /* False: not finished. */
 static bool list_slice(struct shard *s, struct admin_request *r)
 {
-    int pages = r->listing.flows != ADMIN_NO_FLOWS ? PAGES_OF_FLOWS_PER_TURN : PAGES_PER_TURN;
+    bool sizes = r->listing.sizes_only || r->listing.only != NULL || r->listing.visitor.visit != NULL;
+    int pages = sizes ? PAGES_OF_SIZES_PER_TURN : PAGES_PER_TURN;
     for (int k = 0; k < pages; k++) {
         if (r->listing.visitor.visit != NULL)
             visit_flows(s, &r->listing);

@@ -182,7 +182,7 @@ void sched_shard_sites_list(struct shard *s, struct admin_request *r)
             continue;
         const struct flow_entry *f = pr_list_entry(d->flows.next, const struct flow_entry, of_home);
         r->sites[r->n_sites++] = (struct admin_site){pr_arena_dup(&r->edit_arena, d->name),
-                                                     pr_arena_dup(&r->edit_arena, pr_slice_str(f->refusing != NULL ? f->refusing : f->destination))};
+                                                     pr_arena_dup(&r->edit_arena, pr_slice_str(sched_shard_flow_receiver(f)))};
     }
     sched_shard_admin_finish(r, 0);
 }

@@ -62,10 +62,13 @@ static void read_found(struct shard *s)
     bool more = false;
     if (!is_reading(o) || pr_clock_now().mono.ms < o->read_at.ms)
         return;
-    if (pr_qread_messages(s->stage, &o->read_id, READ_ROWS, on_found, s, &more) != 0 || !more)
+    if (!sched_is_counting(s->sched) && /* one reader at a time */
+        (pr_qread_messages(s->stage, &o->read_id, READ_ROWS, on_found, s, &more) != 0 || !more))
         o->read_id = o->found_id;
-    o->read_at = pr_mono_add(pr_clock_now().mono, READ_PAUSE_MS);
+    o->read_at = pr_mono_add(pr_clock_now().mono, sched_background_pause_ms(s->sched, READ_PAUSE_MS));
 }
+
+bool sched_shard_objective_is_reading(const struct shard *s) { return is_reading(s->objective); }
 
 static pr_mono deadline(const struct shard *s)
 {

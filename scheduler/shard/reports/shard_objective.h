@@ -9,5 +9,7 @@ extern const struct shard_part sched_shard_objective_part;
 /* All zero on a follower. */
 void sched_shard_objective_view(struct shard *s, struct sched_shard_view *ret);
 struct mail_timeliness sched_shard_timeliness(struct shard *s);
+/* A new leader has not yet read the mail that it has found. */
+bool sched_shard_objective_is_reading(const struct shard *s);
 
 #endif
