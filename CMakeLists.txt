@@ -64,6 +64,7 @@ pr_layer(link common/link base customers sys conf net bus wire notes)
 pr_layer(store scheduler/storage/store base sys dep_rocksdb)
 pr_layer(queue scheduler/storage/queue base customers mail smtp pack wire store dep_openssl)
 pr_layer(event_index scheduler/storage/event_index base sys mail queue)
+pr_layer(queue_index scheduler/storage/queue_index base mail wire queue event_index)
 pr_layer(raftlog scheduler/storage/raftlog base queue dep_uv dep_raft dep_xxhash)
 pr_layer(raft scheduler/storage/raft base sys store queue raftlog dep_uv dep_raft)
 pr_layer(replies common/delivery/replies base sys mail conf smtp dep_pcre2)
@@ -89,7 +90,7 @@ pr_layer(scheduler_core scheduler/core base mail scheduler_gate)
 pr_layer(scheduler_objective scheduler/objective base mail)
 pr_layer(scheduler_state scheduler/state base customers master net dep_openssl sys mail rewrite conf table bus smtp daemon wire store queue scheduler_core dep_glib)
 pr_layer(scheduler_member scheduler/member base sys conf net bus join daemon wire raft)
-pr_layer(scheduler_shard scheduler/shard base event_index customers sys mail mime dsn conf net bus daemon tls_policy wire store queue raftlog raft scheduler_gate scheduler_core
+pr_layer(scheduler_shard scheduler/shard base event_index queue_index customers sys mail mime dsn conf net bus daemon tls_policy wire store queue raftlog raft scheduler_gate scheduler_core
          pack scheduler_objective scheduler_state scheduler_member dep_zlib)
 pr_layer(scheduler_events scheduler/events base event_index customers sys mail mime conf dns client net wire queue replies formats scheduler_state scheduler_shard
          dep_uv dep_zlib dep_openssl dep_curl dep_rdkafka)
@@ -110,7 +111,7 @@ pr_layer(scheduler_domains scheduler/domains base customers domain sys mail conf
 pr_layer(scheduler_bus scheduler/bus base sys conf net bus daemon wire scheduler_gate scheduler_state scheduler_shard)
 pr_layer(scheduler_merge scheduler/api/merge base json dep_jansson)
 pr_layer(scheduler_operations scheduler/api/operations base json client http wire scheduler_merge dep_jansson)
-pr_layer(scheduler_api scheduler/api base backup formats scheduler_backup json scheduler_merge scheduler_operations event_index scheduler_reputation scheduler_domains domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_gate scheduler_core scheduler_state scheduler_member
+pr_layer(scheduler_api scheduler/api base backup formats scheduler_backup json scheduler_merge scheduler_operations event_index queue_index scheduler_reputation scheduler_domains domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_gate scheduler_core scheduler_state scheduler_member
          pack scheduler_objective scheduler_shard scheduler_events scheduler_erasure scheduler_stats_core scheduler_stats scheduler_bus auth handlebars dep_curl dep_jansson)
 pr_layer(scheduler_node scheduler/node base backup scheduler_backup scheduler_removal scheduler_reputation master queue http scheduler_domains customers sys bus join conf client net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
          scheduler_core scheduler_erasure scheduler_journal scheduler_stats scheduler_bus scheduler_api scheduler_merge json dep_curl dep_jansson)

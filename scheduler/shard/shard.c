@@ -31,6 +31,7 @@
 #include "scheduler/shard/shard_stats.h"
 #include "scheduler/shard/shard_takeover.h"
 #include "scheduler/storage/event_index/event_index.h"
+#include "scheduler/storage/queue_index/queue_index.h"
 #include "scheduler/storage/store/kv_rocks.h"
 
 /* When a message makes deliverers fail, a deliverer identifies it after three failures. The limit is higher, because
@@ -295,6 +296,7 @@ static int open_store(struct shard *s, struct pr_buf *reterr)
         return rc;
     s->stage = pr_fsm_stage(s->fsm);
     s->event_index = pr_event_index_new(s->o.dir, s->stage);
+    s->queue_index = pr_queue_index_new(s->stage);
     pr_fsm_set_spill(s->fsm, (size_t)s->shares.stage_bytes, FSM_SPILL_ROWS);
     return 0;
 }
@@ -304,6 +306,7 @@ static void shard_free(struct shard *s)
     sched_free(s->sched);
     sched_history_free(s->history);
     pr_event_index_free(s->event_index);
+    pr_queue_index_free(s->queue_index);
     pr_fsm_free(s->fsm);
     kv_close(s->kv);
     pr_in_hand_close(s->o.in_hand);

@@ -25,6 +25,7 @@ struct shard {
     struct fsm *fsm;
     struct stage *stage; /* owned by fsm; for readers on other threads */
     struct event_index *event_index;
+    struct queue_index *queue_index;
     struct raft_host *raft;
     struct sched *sched;
     struct history *history;
@@ -74,6 +75,7 @@ struct shard {
     struct shard_events *events;
     struct shard_flows *flows;
     struct shard_held *held;
+    struct shard_index *index;
     struct shard_jobs *jobs;
     struct shard_life *life;
     struct shard_list *list;

@@ -1,15 +1,18 @@
-/* A search reads the queue in order while that finds enough. Otherwise the schedule serves as an index, because it is
- * sorted by flow, and a flow has one domain, tenant and campaign. Held mail is not in the schedule. */
+/* A search reads the queue in order, and skips what the shard's index rules out. That index lacks destinations, which
+ * routes and the DNS decide, and a new leader takes minutes to build it. If a search finds little without it, it reads
+ * the schedule instead, which is sorted by flow, and a flow has one domain. Held mail is not in the schedule. */
 #include "scheduler/api/queue/search.h"
 
 #include <stdlib.h>
 
 #include "common/base/array.h"
-#include "scheduler/shard/shard_flows.h"
+#include "scheduler/api/names/terms.h"
+#include "scheduler/shard/shard_internal.h"
 #include "scheduler/storage/queue/tenant_mail.h"
+#include "scheduler/storage/queue_index/queue_index.h"
 
 enum {
-    PAGE = 512,
+    PAGE = QUEUE_INDEX_BLOCK,
     SPARSE = 64, /* messages for one match */
     FLOWS_MAX = 50000,
     INDEXED_MAX = 200000,
@@ -23,23 +26,31 @@ void sched_id_list_add(struct id_list *l, uint64_t id)
 
 /* ---- the index ---- */
 
+static struct index_keys keys_of(const struct api_filter *f)
+{
+    struct queue_terms t = {.domain = f->domain, .campaign = f->campaign, .held = f->by_state && f->state == API_HELD};
+    if (!sched_term_is_domain(f->recipient))
+        t.recipient = sched_term_address(f->recipient);
+    else
+        t.domain = sched_term_domain(f->recipient);
+    if (!sched_term_is_domain(f->sender))
+        t.sender = sched_term_address(f->sender);
+    else
+        t.sender_domain = sched_term_domain(f->sender);
+    return pr_queue_index_keys(&t);
+}
+
+/* ---- the flows ---- */
+
 struct flows {
     const struct api_filter *filter;
     struct id_list ids;
-    struct pr_buf name;
 };
 
 static bool on_flow(void *data, const struct pr_fsm_flow *flow)
 {
     struct flows *x = data;
-    const struct api_filter *f = x->filter;
-    if (!sched_api_domain_matches(f, flow->domain) ||
-        (f->tenant.len > 0 && !pr_slice_eq(pr_mail_tenant_of(flow->tenant), f->tenant)))
-        return true;
-    pr_buf_clear(&x->name);
-    pr_mail_flow_campaign(pr_mail_turns_of(flow->tenant), f->campaign, &x->name);
-    if (f->campaign.len == 0 || pr_slice_eq(flow->tenant, pr_buf_slice(&x->name)) ||
-        pr_slice_eq_str(pr_mail_campaign_of(flow->tenant), FLOW_MIXED_CAMPAIGNS))
+    if (sched_api_domain_matches(x->filter, flow->domain))
         sched_id_list_add(&x->ids, flow->flow_id);
     return x->ids.n < FLOWS_MAX;
 }
@@ -65,17 +76,14 @@ static bool has_held_mail(struct shard *s)
     return any;
 }
 
-static bool read_index(struct queue_search *x)
+static bool read_flows(struct queue_search *x)
 {
     const struct api_filter *f = x->filter;
     struct flows flows = {.filter = f};
     bool more = false;
-    if (has_held_mail(x->shard))
+    if (f->domain.len + f->destination.len == 0 || has_held_mail(x->shard))
         return false;
-    if (f->by_state && f->state == API_HELD)
-        return true;
-    bool whole = f->domain.len + f->destination.len + f->campaign.len + f->tenant.len > 0 &&
-                 pr_qread_flows(x->shard->stage, &(uint32_t){0}, UINT32_MAX, on_flow, &flows, &more) == 0 && !more;
+    bool whole = pr_qread_flows(x->shard->stage, &(uint32_t){0}, UINT32_MAX, on_flow, &flows, &more) == 0 && !more;
     for (size_t i = 0; whole && i < flows.ids.n; i++)
         whole = pr_qread_sched(x->shard->stage, (uint32_t)flows.ids.items[i], &(struct qread_sched_cursor){0},
                                UINT64_MAX, UINT32_MAX, on_scheduled, x, &(uint64_t){0}) == 0 &&
@@ -83,8 +91,17 @@ static bool read_index(struct queue_search *x)
     if (whole && x->ids.n > 0)
         qsort(x->ids.items, x->ids.n, sizeof *x->ids.items, ascending);
     pr_free(flows.ids.items);
-    pr_buf_fini(&flows.name);
     return whole && !has_held_mail(x->shard);
+}
+
+/* The flows must be read too, so that pays when the search has read as many messages. */
+static bool flows_are_cheaper(const struct queue_search *x)
+{
+    struct sched_shard_view v;
+    if (x->unindexed < 2 * PAGE)
+        return false;
+    sched_shard_view(x->shard, &v);
+    return x->unindexed >= PR_MIN(v.sched.flows, (uint64_t)FLOWS_MAX);
 }
 
 /* ---- reading ---- */
@@ -141,43 +158,63 @@ static bool on_group(void *data, const struct pr_qread_group *g)
     return at->rc == 0 && goes_on(x);
 }
 
-static int read_page(struct queue_search *x)
+static int read_range(struct queue_search *x, uint64_t last)
 {
     const struct api_filter *f = x->filter;
     struct stage *stage = x->shard->stage;
     struct groups groups = {.search = x};
     uint64_t next = x->after;
     bool more = false;
+    if (f->tenant.len > 0) {
+        PR_TRY(pr_qread_tenant_messages(stage, f->tenant, &next, PAGE, on_message, x, &more));
+        if (goes_on(x) && more) { /* it has passed over other tenants' messages */
+            x->after = next;
+            x->looked = x->looked_max;
+        }
+        return 0;
+    }
+    if (f->domain.len + f->destination.len + f->recipient.len > 0 &&
+        pr_qread_groups_between(stage, x->after, last, on_group, &groups) == 0)
+        return groups.rc;
+    return pr_qread_messages_between(stage, x->after, last, on_message, x); /* this way passes damaged groups */
+}
+
+static int read_page(struct queue_search *x, const struct index_keys *keys)
+{
+    struct id_range range = {x->after, UINT64_MAX};
     if (x->by_flows) {
         while (x->next < x->ids.n && goes_on(x))
             PR_TRY(look_up(x, x->ids.items[x->next++]));
-    } else if (f->tenant.len > 0) {
-        PR_TRY(pr_qread_tenant_messages(stage, f->tenant, &next, PAGE, on_message, x, &more));
-    } else if (f->domain.len + f->destination.len + f->recipient.len == 0 ||
-               pr_qread_groups_after(stage, x->after, on_group, &groups) != 0) { /* this way passes damaged groups */
-        next = x->after;
-        PR_TRY(pr_qread_messages(stage, &next, PAGE, on_message, x, &more));
+    } else {
+        range = pr_queue_index_next(x->shard->queue_index, keys, x->after);
+        x->after = range.after;
+        x->unindexed += range.last == UINT64_MAX ? PAGE : 0;
+        if (x->filter->tenant.len > 0) /* its own index leads on from there */
+            range.last = UINT64_MAX;
+        PR_TRY(read_range(x, range.last));
     }
-    if (goes_on(x) && more) { /* it has passed over other tenants' messages */
-        x->after = next;
-        x->looked = x->looked_max;
-    }
-    x->done = x->done || goes_on(x);
-    return groups.rc;
+    if (goes_on(x) && range.last == UINT64_MAX)
+        x->done = true;
+    else if (goes_on(x))
+        x->after = range.last;
+    return 0;
 }
 
 int sched_queue_search(struct queue_search *x, uint64_t most)
 {
     x->paused = false;
-    if (x->filter != NULL && x->filter->since_ms != 0) /* or a cursor could name an earlier message */
+    if (x->done)
+        return 0;
+    const struct index_keys keys = keys_of(x->filter);
+    if (x->filter->since_ms != 0) /* or a cursor could name an earlier message */
         x->after = PR_MAX(x->after, (x->filter->since_ms << CMD_ID_TIME_SHIFT) - 1);
     for (uint64_t until = x->looked + most; !x->done && !x->paused && x->looked < until;) {
-        if (!x->tried_flows && x->looked >= PAGE && x->matched * SPARSE < x->looked) {
+        if (!x->tried_flows && x->matched * SPARSE < x->looked && flows_are_cheaper(x)) {
             x->tried_flows = true;
-            x->by_flows = read_index(x);
+            x->by_flows = read_flows(x);
         }
         x->looked_max = x->looked + PAGE;
-        PR_TRY(read_page(x));
+        PR_TRY(read_page(x, &keys));
     }
     return 0;
 }

@@ -21,7 +21,7 @@ struct queue_search {
     uint64_t looked;
     bool done, paused; /* paused: by on_row */
     /* private */
-    uint64_t matched, looked_max;
+    uint64_t matched, looked_max, unindexed;
     bool tried_flows, by_flows;
     struct id_list ids; /* by_flows: the only ones that may match */
     size_t next;

@@ -6,6 +6,7 @@
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/storage/queue/campaigns/campaign_rows.h"
 #include "scheduler/storage/queue/tenant_mail.h"
+#include "scheduler/storage/queue_index/queue_index.h"
 
 enum { PAGE = 512, POLL_MS = 10 };
 
@@ -71,6 +72,9 @@ static void sweep(struct shard *s)
     struct shard_cancels *x = s->cancels;
     struct page p = {.s = s};
     bool more = false;
+    const struct index_keys keys =
+        pr_queue_index_keys(&(struct queue_terms){.campaign = pr_mail_campaign_of(name_of(x->swept))});
+    x->cursor = pr_queue_index_next(s->queue_index, &keys, x->cursor).after;
     int rc = pr_qread_tenant_messages(s->stage, pr_mail_tenant_of(name_of(x->swept)), &x->cursor, PAGE, on_message, &p,
                                       &more);
     if (p.n > 0)

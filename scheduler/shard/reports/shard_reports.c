@@ -408,11 +408,10 @@ static void run_checks(struct shard *s)
     if (!s->reports->check_wanted || s->reports->checks_open > 0)
         return;
     struct check_rows *found = pr_arena_zalloc(&s->turn, sizeof *found);
-    uint32_t next = 0;
     s->reports->check_wanted = false;
     /* Rows of the present minute may still be in the future, so read only complete minutes. */
     uint32_t minute = key_minute(s->reports->check_until.ms);
-    if (pr_qread_expq(s->stage, minute == 0 ? 0 : minute - 1, CHECK_ROWS, on_expq, found, &next) != 0)
+    if (pr_qread_expq(s->stage, minute == 0 ? 0 : minute - 1, CHECK_ROWS, on_expq, found) != 0)
         sched_shard_read_failed(s);
     s->reports->checks_more = found->n == CHECK_ROWS;
     for (size_t i = 0; i < found->n; i++) {

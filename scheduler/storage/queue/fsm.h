@@ -193,6 +193,9 @@ struct fsm_wait {
 };
 /* fn hears when a message begins or ceases to wait. It runs within pr_fsm_apply, and must not read the store. NULL: nobody. */
 void pr_fsm_watch_waits(struct fsm *f, void (*fn)(void *data, const struct fsm_wait *w), void *data);
+/* Likewise, fn hears when a queued message is put on hold, or its envelope or recipients change. */
+enum fsm_edit { FSM_EDIT_HELD, FSM_EDIT_ADDRESSES };
+void pr_fsm_watch_edits(struct fsm *f, void (*fn)(void *data, uint64_t msg_id, enum fsm_edit edit), void *data);
 
 /* For an entry without commands (barrier, membership): only advances the applied index. */
 void pr_fsm_skip(struct fsm *f, uint64_t index, uint64_t term);

@@ -381,21 +381,29 @@ static int on_group(void *ctx, const struct qread_row *row, struct pr_arena *are
     return err;
 }
 
-int pr_qread_groups(struct stage *s, uint64_t msg_id, qread_group_fn on_row, void *data)
+/* The keys of both families begin with the message's id. */
+static int scan_ids(struct stage *s, enum kv_cf cf, uint64_t after, uint64_t last, row_fn fn, void *ctx)
 {
-    struct groups_ctx ctx = {.stage = s, .fn = on_row, .data = data};
-    struct key from = pr_key_rcpt(msg_id, 0), upper = pr_key_msg(msg_id + 1);
+    struct key from = pr_key_msg(after + 1), upper = pr_key_msg(last + 1);
     bool more;
-    return scan(s, KV_RCPT, &from, msg_id == UINT64_MAX ? PR_SLICE_LIT("") : key_slice(&upper), CMD_GROUPS_MAX,
-                on_group, &ctx, &more);
+    if (after >= last)
+        return 0;
+    return scan(s, cf, &from, last == UINT64_MAX ? PR_SLICE_LIT("") : key_slice(&upper), UINT32_MAX, fn, ctx, &more);
 }
 
-int pr_qread_groups_after(struct stage *s, uint64_t msg_id, qread_group_fn on_row, void *data)
+int pr_qread_groups(struct stage *s, uint64_t msg_id, qread_group_fn on_row, void *data)
 {
-    struct groups_ctx ctx = {.fn = on_row, .data = data};
-    struct key from = pr_key_rcpt(msg_id + 1, 0);
-    bool more;
-    return msg_id == UINT64_MAX ? 0 : scan(s, KV_RCPT, &from, PR_SLICE_LIT(""), UINT32_MAX, on_group, &ctx, &more);
+    return scan_ids(s, KV_RCPT, msg_id - 1, msg_id, on_group, &(struct groups_ctx){s, on_row, data});
+}
+
+int pr_qread_messages_between(struct stage *s, uint64_t after, uint64_t last, qread_msg_fn on_row, void *data)
+{
+    return scan_ids(s, KV_MSG, after, last, on_message, &(struct messages_ctx){.fn = on_row, .data = data});
+}
+
+int pr_qread_groups_between(struct stage *s, uint64_t after, uint64_t last, qread_group_fn on_row, void *data)
+{
+    return scan_ids(s, KV_RCPT, after, last, on_group, &(struct groups_ctx){.fn = on_row, .data = data});
 }
 
 /* -------------------------------------------------------------------------------------------------------- schedule */
@@ -492,36 +500,25 @@ int pr_qread_leases(struct stage *s, struct qread_lease_cursor *cursor, uint32_t
 struct expq_ctx {
     qread_expq_fn fn;
     void *data;
-    uint32_t minute, next_minute, handed, max;
 };
 
 static int on_expq(void *ctx, const struct qread_row *row, struct pr_arena *arena, enum verdict *ret)
 {
     (void)arena;
-    struct expq_ctx *c = ctx;
+    const struct expq_ctx *c = ctx;
     struct pr_key_expq k;
     PR_TRY(pr_key_expq_parse(row->key, &k));
-    if (k.minute > c->minute || c->handed == c->max) {
-        c->next_minute = k.minute;
-        *ret = STOP;
-        return 0;
-    }
-    c->handed++;
     if (!c->fn(c->data, &k))
-        c->max = c->handed;
+        *ret = STOP;
     return 0;
 }
 
-int pr_qread_expq(struct stage *s, uint32_t minute, uint32_t max_rows, qread_expq_fn on_row, void *data,
-                  uint32_t *ret_next_minute)
+int pr_qread_expq(struct stage *s, uint32_t minute, uint32_t max_rows, qread_expq_fn on_row, void *data)
 {
-    struct expq_ctx ctx = {.fn = on_row, .data = data, .minute = minute, .next_minute = UINT32_MAX, .max = max_rows};
-    struct key from = pr_key_expq_from(0);
+    struct key from = pr_key_expq_from(0), upper = pr_key_expq_from(minute + 1);
     bool more;
-    int err = scan(s, KV_EXPQ, &from, PR_SLICE_LIT(""), max_rows == UINT32_MAX ? max_rows : max_rows + 1, on_expq, &ctx,
-                   &more);
-    *ret_next_minute = ctx.next_minute;
-    return err;
+    return scan(s, KV_EXPQ, &from, minute == UINT32_MAX ? PR_SLICE_LIT("") : key_slice(&upper), max_rows, on_expq,
+                &(struct expq_ctx){on_row, data}, &more);
 }
 
 struct flows_ctx {

@@ -129,8 +129,11 @@ PR_MUST_USE int pr_qread_messages(struct stage *s, uint64_t *cursor, uint32_t ma
 /* All groups of a message that still have a record. */
 typedef bool (*qread_group_fn)(void *data, const struct pr_qread_group *g);
 PR_MUST_USE int pr_qread_groups(struct stage *s, uint64_t msg_id, qread_group_fn on_row, void *data);
-/* Those of all messages with a higher id, until on_row returns false. It leaves `leased` false. */
-PR_MUST_USE int pr_qread_groups_after(struct stage *s, uint64_t msg_id, qread_group_fn on_row, void *data);
+/* Both read the ids above `after`, up to `last`, until on_row returns false. The second leaves `leased` false. */
+PR_MUST_USE int pr_qread_messages_between(struct stage *s, uint64_t after, uint64_t last, qread_msg_fn on_row,
+                                          void *data);
+PR_MUST_USE int pr_qread_groups_between(struct stage *s, uint64_t after, uint64_t last, qread_group_fn on_row,
+                                        void *data);
 
 /* Rows of one flow in due order, including leased ones (a row stays until its result). To refill a list, keep the
  * cursor; set it to {0} or to a lower position if a row is filed below it. */
@@ -155,8 +158,7 @@ PR_MUST_USE int pr_qread_leases(struct stage *s, struct qread_lease_cursor *curs
                                 qread_lease_fn on_row, void *data, bool *ret_more);
 /* expq rows up to and including `minute`, oldest first. */
 typedef bool (*qread_expq_fn)(void *data, const struct pr_key_expq *row);
-PR_MUST_USE int pr_qread_expq(struct stage *s, uint32_t minute, uint32_t max_rows, qread_expq_fn on_row, void *data,
-                              uint32_t *ret_next_minute);
+PR_MUST_USE int pr_qread_expq(struct stage *s, uint32_t minute, uint32_t max_rows, qread_expq_fn on_row, void *data);
 /* Flows in the store, for any thread (the loop uses pr_fsm_flow_next). *cursor: last id seen, 0 to start. */
 typedef bool (*qread_flow_fn)(void *data, const struct pr_fsm_flow *flow);
 PR_MUST_USE int pr_qread_flows(struct stage *s, uint32_t *cursor, uint32_t max_rows, qread_flow_fn on_row, void *data,

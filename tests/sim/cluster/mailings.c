@@ -121,12 +121,11 @@ size_t dictionaries_check(struct shard *s)
     const struct pr_fsm_packing *said = &pr_fsm_counters(s->fsm)->packing;
     struct census c = {.stage = s->stage};
     uint64_t cursor = 0, bytes = 0;
-    uint32_t next_minute = 0;
     size_t unused = 0;
     for (bool more = true; more;)
         if (pr_qread_messages(s->stage, &cursor, 1000, on_message, &c, &more) != 0)
             broken("messages cannot be read");
-    if (pr_qread_expq(s->stage, UINT32_MAX - 1, UINT32_MAX, on_expiry, &c, &next_minute) != 0)
+    if (pr_qread_expq(s->stage, UINT32_MAX - 1, UINT32_MAX, on_expiry, &c) != 0)
         broken("expq cannot be read");
     for (size_t i = 0; i < c.n; i++) {
         bytes += check_dictionary(s->stage, &c.used[i]);

@@ -45,9 +45,8 @@ static bool on_due(void *data, const struct pr_key_expq *row)
 /* Time passes, and the leader reaps what is due. */
 static void pass(struct world *w, uint64_t ms)
 {
-    uint32_t next = 0;
     w->now += ms;
-    assert_int_equal(pr_qread_expq(pr_fsm_stage(w->fsm), key_minute(w->now) - 1, UINT32_MAX, on_due, w, &next), 0);
+    assert_int_equal(pr_qread_expq(pr_fsm_stage(w->fsm), key_minute(w->now) - 1, UINT32_MAX, on_due, w), 0);
     if (w->batch.count > 0)
         world_apply(w);
 }

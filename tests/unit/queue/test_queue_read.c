@@ -304,14 +304,13 @@ static void test_expq(void **state)
     world_reopen(w);
     uint64_t second = put_mail(w, 1, 1);
     struct expq_list l = {0};
-    uint32_t next;
-    assert_int_equal(pr_qread_expq(stage_of(w), minute - 1, 10, on_expq, &l, &next), 0);
-    assert_true(l.n == 1 && l.items[0].kind == EXPQ_BODY && l.items[0].id == id + 1 && next == minute);
-    assert_int_equal(pr_qread_expq(stage_of(w), minute, 2, on_expq, &l, &next), 0);
-    assert_true(l.n == 3 && l.items[2].kind == EXPQ_CHECK && l.items[2].id == id && next == minute);
+    assert_int_equal(pr_qread_expq(stage_of(w), minute - 1, 10, on_expq, &l), 0);
+    assert_true(l.n == 1 && l.items[0].kind == EXPQ_BODY && l.items[0].id == id + 1);
+    assert_int_equal(pr_qread_expq(stage_of(w), minute, 2, on_expq, &l), 0);
+    assert_true(l.n == 3 && l.items[2].kind == EXPQ_CHECK && l.items[2].id == id);
     l.n = 0;
-    assert_int_equal(pr_qread_expq(stage_of(w), UINT32_MAX, 10, on_expq, &l, &next), 0);
-    assert_true(l.n == 3 && l.items[2].id == second && next == UINT32_MAX);
+    assert_int_equal(pr_qread_expq(stage_of(w), UINT32_MAX, 10, on_expq, &l), 0);
+    assert_true(l.n == 3 && l.items[2].id == second);
 }
 
 /* --------------------------------------------------------------------------------------------------------- threads */

@@ -40,6 +40,7 @@ static int edit_message(struct fsm *f, const struct wire_edit *e)
     pr_fsm_campaigns_recount(f->campaigns, msg_id, false);
     int err = overwrite(f, KV_MSG, e->key, e);
     pr_fsm_campaigns_recount(f->campaigns, msg_id, true);
+    pr_fsm_note_edit(f, msg_id, FSM_EDIT_ADDRESSES);
     return err;
 }
 
@@ -82,6 +83,7 @@ static int edit_recipients(struct fsm *f, const struct wire_edit *e)
     PR_TRY(check_idle(f, e->msg_id, (uint16_t)e->part));
     PR_TRY(pr_fsm_load_msg(f, e->msg_id, &m));
     PR_TRY(overwrite(f, KV_RCPT, key_slice(&k), e));
+    pr_fsm_note_edit(f, e->msg_id, FSM_EDIT_ADDRESSES);
     PR_TRY(pr_fsm_load_group(f, e->msg_id, (uint16_t)e->part, &g));
     pr_fsm_need_statuses(f, &g);
     for (size_t i = 0; i < e->recipients.n; i++)

@@ -7,6 +7,8 @@
 void pr_held_count(struct fsm *f, const struct fsm_msg *m, bool held)
 {
     struct pr_fsm_counters *c = &f->counters.shown;
+    if (held)
+        pr_fsm_note_edit(f, m->id, FSM_EDIT_HELD);
     c->held += held ? 1 : UINT64_MAX;
     c->held_bytes = held ? c->held_bytes + m->rec.size_bytes : c->held_bytes - PR_MIN(c->held_bytes, m->rec.size_bytes);
 }

@@ -111,6 +111,8 @@ struct fsm {
     struct fsm_watch watch; /* either all callbacks are set or none */
     void (*on_wait)(void *data, const struct fsm_wait *w);
     void *on_wait_data;
+    void (*on_edit)(void *data, uint64_t msg_id, enum fsm_edit edit);
+    void *on_edit_data;
 
     /* The entry being applied. */
     struct pr_arena arena;
@@ -173,6 +175,7 @@ void pr_fsm_store_msg(struct fsm *f, struct fsm_msg *m);
 void pr_fsm_end_msg(struct fsm *f, const struct fsm_msg *m);
 /* Reports a change of fsm_waits. */
 void pr_fsm_note_wait(struct fsm *f, struct fsm_msg *m);
+void pr_fsm_note_edit(struct fsm *f, uint64_t msg_id, enum fsm_edit edit);
 /* Moves the check to a later time. */
 void pr_fsm_move_check(struct fsm *f, struct fsm_msg *m, uint64_t check_ms);
 

@@ -225,6 +225,18 @@ void pr_fsm_note_wait(struct fsm *f, struct fsm_msg *m)
     m->waited = waits;
 }
 
+void pr_fsm_watch_edits(struct fsm *f, void (*fn)(void *data, uint64_t msg_id, enum fsm_edit edit), void *data)
+{
+    f->on_edit = fn;
+    f->on_edit_data = data;
+}
+
+void pr_fsm_note_edit(struct fsm *f, uint64_t msg_id, enum fsm_edit edit)
+{
+    if (f->on_edit != NULL)
+        f->on_edit(f->on_edit_data, msg_id, edit);
+}
+
 void pr_fsm_end_msg(struct fsm *f, const struct fsm_msg *m)
 {
     if (m->waited)

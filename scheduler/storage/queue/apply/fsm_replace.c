@@ -99,6 +99,7 @@ static int replace(struct fsm *f, const struct cmd_replace *r, struct fsm_msg *m
     m->rec.n_groups = (uint16_t)(m->rec.n_groups + by->n_groups);
     m->rec.groups_left = (uint16_t)(m->rec.groups_left + by->n_groups);
     pr_fsm_tenant_add(f, m);
+    pr_fsm_note_edit(f, m->id, FSM_EDIT_ADDRESSES);
     pr_fsm_store_msg(f, m);
     return 0;
 }
