@@ -478,6 +478,7 @@ static void reopen(struct mail_throttle *t, int64_t now)
 {
     t->level = t->confirmed_ms = 0;
     t->busy = (struct throttle_sample){0};
+    t->busy_until = now; /* or a trickle would count as waiting mail for minutes */
     move(t, THROTTLE_OPEN, "mail is accepted again", now);
 }
 
