@@ -85,7 +85,8 @@ class Dashboard(Browser):
         for size in (PHONE, DESK):
             self.size(*size)
             widths = "document.documentElement.scrollWidth, document.querySelector('#drawer').scrollWidth"
-            assert self.js(f"Math.max({widths})") <= size[0], name
+            # The page gets its new size a moment after the browser has answered.
+            self.wait(f"innerWidth === {size[0]} && Math.max({widths}) <= {size[0]}", name)
             if folder := os.environ.get("POSTRIDER_SHOTS"):
                 self.settle()
                 self.shot(f"{folder}/{name}-{size[0]}.png")

@@ -115,7 +115,7 @@ def test_limits_by_keyboard(overview, shared):
     d = shared.api.get("/api/v1/destinations/bigmail.example")
     assert d["overrides"][0]["limits"] == {"connections": 3, "rate": "600/min"} and d["overrides"][0]["until_ms"], d
     overview.size(390, 844, True)
-    assert overview.js("document.querySelector('#drawer').scrollWidth") <= 390
+    overview.wait("document.querySelector('#drawer').scrollWidth <= 390")
     shot(overview, "limited")
     overview.size(1280, 900)
     overview.key("Escape")

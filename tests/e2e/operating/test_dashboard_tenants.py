@@ -49,10 +49,8 @@ class Page(Browser):
         assert self.js("document.querySelectorAll('main img, #drawer img').length") == 0, "a name has become markup"
         for width, dark in ((320, True), (1280, False)):
             self.size(width, 900, dark)
-            assert (
-                self.js("Math.max(document.documentElement.scrollWidth, document.querySelector('#drawer').scrollWidth)")
-                <= width
-            ), name
+            widths = "document.documentElement.scrollWidth, document.querySelector('#drawer').scrollWidth"
+            self.wait(f"innerWidth === {width} && Math.max({widths}) <= {width}", name)
             if os.environ.get("POSTRIDER_SHOTS"):
                 self.shot(os.path.join(os.environ["POSTRIDER_SHOTS"], f"{name}-{width}.png"))
 

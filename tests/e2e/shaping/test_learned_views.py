@@ -72,7 +72,7 @@ def look_at_pages(address):
                 page.shot(os.path.join(os.environ["POSTRIDER_SHOTS"], f"limits-{part[1:7]}.png"))
             page.js("document.querySelector('#learned button').click()")
         page.size(390, 844)
-        assert page.js("document.querySelector('#drawer').scrollWidth") <= 390
+        page.wait("document.querySelector('#drawer').scrollWidth <= 390")
     finally:
         page.close()
 
