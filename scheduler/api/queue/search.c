@@ -182,6 +182,7 @@ static int read_range(struct queue_search *x, uint64_t last)
 static int read_page(struct queue_search *x, const struct index_keys *keys)
 {
     struct id_range range = {x->after, UINT64_MAX};
+    const uint64_t passed_over = x->looked - x->matched;
     if (x->by_flows) {
         while (x->next < x->ids.n && goes_on(x))
             PR_TRY(look_up(x, x->ids.items[x->next++]));
@@ -193,8 +194,9 @@ static int read_page(struct queue_search *x, const struct index_keys *keys)
             range.last = UINT64_MAX;
         PR_TRY(read_range(x, range.last));
     }
+    /* One that was passed over may have left since the page was read, and its bounce is then behind the page. */
     if (goes_on(x) && range.last == UINT64_MAX)
-        x->done = true;
+        x->done = x->looked - x->matched == passed_over;
     else if (goes_on(x))
         x->after = range.last;
     return 0;
