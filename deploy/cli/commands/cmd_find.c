@@ -6,11 +6,13 @@
 #include "common/base/scan.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
+#include "deploy/cli/client/listing.h"
 #include "deploy/cli/client/log_search.h"
 #include "deploy/cli/client/merged_list.h"
 #include "deploy/cli/client/unknown.h"
 
 enum { AT_MOST = 1000, LOGGED_MAX = 100000, SHOWN_RCPTS = 20, CLOCKS_APART_MS = 1000 };
+enum { LISTED_PER_REQUEST = 50 }; /* so many messages of a listing cost as much as a request for one */
 
 static void forget_deferral(json_t *m)
 {
@@ -245,21 +247,50 @@ static void join(json_t *answer, const struct logged *l, const struct cli_search
         (void)json_object_update_new(json_object_get(answer, "log"), json_pack("{s:b,s:I}", "aged", true, "whole_ms", (json_int_t)s->aged_ms));
 }
 
-/* A restore or a repair ends mail without an event. What a scheduler remembers is newer than that. */
-static void check_queued(struct api *a, const struct logged *l, const json_t *remembered)
+struct unsure {
+    json_t *rows; /* by queue id */
+    size_t listed;
+};
+
+static int strike_off(void *data, const json_t *message)
 {
-    json_t *unsure = json_copy(l->rows), *m;
+    struct unsure *u = data;
+    (void)json_object_del(u->rows, cli_api_str(message, "id"));
+    return ++u->listed < LISTED_PER_REQUEST * json_object_size(u->rows) + CLI_LISTING_PAGE ? CLI_OK : CLI_NOTHING;
+}
+
+/* Goes on while that is cheaper than asking for each of the rest. */
+static void strike_off_listed(struct api *a, const struct cli *c, struct unsure *u)
+{
+    struct pr_buf query = {0};
+    cli_http_parameter("campaign", c->values[CLI_CAMPAIGN], &query);
+    cli_http_parameter("tenant", c->values[CLI_TENANT], &query);
+    cli_http_parameter("domain", c->values[CLI_DOMAIN], &query);
+    cli_http_parameter("sender", c->values[CLI_SENDER], &query);
+    (void)cli_listing_each(a, pr_buf_cstr(&query), PR_TREE_MEMBERS("id"), strike_off, u);
+    pr_buf_fini(&query);
+}
+
+/* A restore or a repair ends mail without an event. What a scheduler remembers is newer than that. */
+static void check_queued(struct api *a, const struct cli *c, const struct logged *l, const json_t *remembered)
+{
+    struct unsure u = {.rows = json_object()};
+    json_t *m;
     const char *id;
     size_t i;
+    json_object_foreach(l->rows, id, m)
+        if (strcmp(cli_api_str(m, "state"), "queued") == 0)
+            (void)json_object_set(u.rows, id, m);
     json_array_foreach(remembered, i, m)
-        (void)json_object_del(unsure, cli_api_str(m, "id"));
+        (void)json_object_del(u.rows, cli_api_str(m, "id"));
     a->quiet = a->may_lack = true;
-    json_object_foreach(unsure, id, m) {
-        if (strcmp(cli_api_str(m, "state"), "queued") == 0 && !is_queued(a, id))
+    if (json_object_size(u.rows) * LISTED_PER_REQUEST > CLI_LISTING_PAGE)
+        strike_off_listed(a, c, &u);
+    json_object_foreach(u.rows, id, m)
+        if (!is_queued(a, id))
             (void)json_object_set_new(m, "state", json_string("unknown"));
-    }
     a->quiet = a->may_lack = false;
-    json_decref(unsure);
+    json_decref(u.rows);
 }
 
 static int query_of(const struct cli *c, struct pr_buf *out)
@@ -288,7 +319,7 @@ static int cmd_find_fetch(struct api *a, const struct cli *c, json_t **ret)
             pr_buf_printf(&query, "&since_s=%llu", (unsigned long long)PR_MIN(ago_ms / 1000, (uint64_t)UINT32_MAX));
         pr_buf_printf(&query, "&limit=%zu", PR_MIN(3 * PR_MIN(l.most, (size_t)AT_MOST) + SHOWN_RCPTS, (size_t)AT_MOST));
         struct cli_search s = cli_search_log(a, pr_buf_cstr(&query) + 1, on_logged, &l);
-        check_queued(a, &l, json_object_get(*ret, "messages"));
+        check_queued(a, c, &l, json_object_get(*ret, "messages"));
         join(*ret, &l, &s, ago_ms == 0 ? 0 : now_ms - PR_MIN(now_ms, ago_ms));
         cli_search_end(&s, a);
     }

@@ -142,6 +142,7 @@ LONG_QUEUE = on(
     Row("msg-find", calls(f"msg find {KNOWN}", 2), QUEUED, "call", "status-empty", 3),
     Row("msg-find-message-id", searches("msg find --message-id none@example.com"), QUEUED, "call", "status-empty", 3),
     Row("msg-find-sender", searches("msg find --sender none@example.com"), QUEUED, "call", "status-empty", 3),
+    Row("msg-find-csv", prints("msg find --campaign spring --limit 0 -o csv"), QUEUED, "message", "events-csv"),
     Row("events-list-bounced", searches("events list --event bounced"), QUEUED, "call", "status-empty"),
     Row("stats", calls("stats"), QUEUED, "call", "status-empty"),
     Row("campaign-why", calls("campaign why spring --tenant mailgun", 2), QUEUED, "call", "status-empty", 3),

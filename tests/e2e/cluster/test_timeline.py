@@ -351,7 +351,7 @@ def test_until_undoes_an_accident(box):
     s.tenants = {"shop", "bank"}
     s.change()
     s.cli.ok("dest", "suspend", "dest.example")
-    for _ in range(3):
+    for _ in range(13):  # so many that a search lists the queue
         s.send()
     s.back_up()
     skip(3)
@@ -383,6 +383,8 @@ def test_until_undoes_an_accident(box):
     assert s.cli.lines("msg", "find", sent)[0]["outcome"] == "unknown"
     for to, state in ((sent, "unknown"), (others[0], "queued")):
         assert s.cli.lines("msg", "find", "--recipient", to)[0]["state"] == state
+    states = {m["recipients"][0]: m["state"] for m in s.cli.lines("msg", "find", "--domain", "dest.example")}
+    assert states[sent] == "unknown" and {states[to] for to in others} == {"queued"}
 
 
 def test_a_second_restore_until_sends_nothing_again(box):
