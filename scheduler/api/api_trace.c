@@ -157,6 +157,7 @@ enum { FOUND_DEFAULT = 50, FOUND_ALL = 100000 };
 
 struct search {
     struct pr_slice recipient, domain, sender, message_id, tenant, campaign; /* empty: any */
+    struct pr_slice recipient_local, sender_local;
     uint64_t since_ms; /* as sched_tenant_since_ms */
     size_t limit;
 };
@@ -190,11 +191,40 @@ static bool group_matches(const struct search *q, struct pr_slice encoded)
     return match && any;
 }
 
+/* Only the local part is compared, because a domain has several spellings. local: with its "@"; empty: any. */
+static bool has_local_part(struct pr_slice encoded, struct pr_slice local)
+{
+    for (size_t end = 0, at; local.len > 0 && (at = pr_slice_find(pr_slice_from(encoded, end), '@')) != SIZE_MAX;) {
+        end += at + 1;
+        if (pr_slice_iends(pr_slice_head(encoded, end), local))
+            return true;
+    }
+    return local.len == 0;
+}
+
+static struct pr_slice local_part_of(struct pr_slice term)
+{
+    const struct pr_slice address = sched_term_address(term);
+    const size_t at = pr_slice_rfind(address, '@');
+    return pr_slice_head(address, at == SIZE_MAX ? 0 : at + 1);
+}
+
+/* Rules out most messages before anything is decoded. */
+static bool may_match(const struct search *q, const struct history_event *e)
+{
+    if (!has_local_part(e->text[1], q->recipient_local))
+        return false;
+    return e->kind != HISTORY_RECEIVED ||
+           ((q->message_id.len == 0 || pr_slice_ieq(without_brackets(e->text[3]), q->message_id)) &&
+            has_local_part(e->text[0], q->sender_local) && pr_slice_find_slice(e->text[0], q->campaign) != SIZE_MAX);
+}
+
 static bool search_matches(struct history *h, const struct search *q, const struct history_event *e)
 {
     struct about a;
     bool of_group = q->recipient.len > 0 || q->domain.len > 0;
-    if ((e->kind != HISTORY_RECEIVED && (e->kind != HISTORY_GROUP || !of_group)) || (of_group && !group_matches(q, e->text[1])))
+    if ((e->kind != HISTORY_RECEIVED && (e->kind != HISTORY_GROUP || !of_group)) || !may_match(q, e) ||
+        (of_group && !group_matches(q, e->text[1])))
         return false;
     about_find(&a, h, e->msg_id);
     /* A message handed over twice has two "received" records, but only one of them was queued. */
@@ -390,6 +420,8 @@ void sched_api_history(void *data, const struct pr_http_request *req, struct pr_
         pr_http_error(out, 400, "bad_query", "recipient, domain, sender, message_id, tenant or campaign is required");
         return;
     }
+    q.recipient_local = local_part_of(q.recipient);
+    q.sender_local = local_part_of(q.sender);
     q.limit = pr_http_query(req, "all") != NULL ? FOUND_ALL : sched_api_number(req, "limit", FOUND_DEFAULT);
     size_t shown = search(n, &q, &found, &total);
     REPLICAS_EACH(s, &n->replicas) {

@@ -47,7 +47,7 @@ def test_by_what_people_know(shared, cli):
     ended(cli, "--recipient", "anna@dest.example")
     assert found(cli, "--recipient", "anna@DEST.example") == ids[::-1]
     assert found(cli, "--recipient", "anna@dest.example", "--limit", "1") == ids[1:]
-    assert found(cli, "--sender", "orders@shop.example") == ids[:1]
+    assert found(cli, "--sender", "orders@shop.example") == found(cli, "--sender", "O <ORDERS@shop.example>") == ids[:1]
     assert found(cli, "--domain", "dest.example", "--sender", "news@shop.example") == ids[1:]
     assert found(cli, "--message-id", "one.1@src.example") == found(cli, "--message-id", "<one.1@src.example>") == ids[:1]
     assert found(cli, "--recipient", "anna@dest.example", "--message-id", "no@src.example") == []
