@@ -160,22 +160,35 @@ static void flush_inventories(struct dlv_worker *w)
     }
 }
 
-static void flush_credits(struct dlv_worker *w)
+/* Sends those for the shard and term of the first. Returns how many others are left. */
+static size_t send_credits(struct dlv_worker *w, struct dlv_credit *credits, size_t n)
 {
     struct wire_credit_item items[BATCH];
-    struct wire_msg m = {.type = WIRE_CREDIT, .credit = {.items = items}};
-    struct dlv_credit c;
-    while (dlv_lane_next_credit(w->lane, &c)) {
-        if (m.credit.n > 0 && (m.credit.shard != c.shard || m.credit.n == BATCH)) {
-            dlv_link_send(dlv_link_leader(w, m.credit.shard), false, &m);
-            m.credit.n = 0;
-        }
-        m.credit.shard = c.shard;
-        m.credit.term = c.term;
-        items[m.credit.n++] = (struct wire_credit_item){c.destination, c.pool, c.jobs_allowed, c.explained, c.declined, c.has_rate};
+    struct wire_msg m = {.type = WIRE_CREDIT,
+                         .credit = {.shard = credits->shard, .term = credits->term, .items = items}};
+    size_t left = 0;
+    for (const struct dlv_credit *c = credits; c < credits + n; c++)
+        if (c->shard == m.credit.shard && c->term == m.credit.term)
+            items[m.credit.n++] = (struct wire_credit_item){c->destination, c->pool,     c->jobs_allowed,
+                                                            c->explained,   c->declined, c->has_rate};
+        else
+            credits[left++] = *c;
+    dlv_link_send(dlv_link_leader(w, m.credit.shard), false, &m);
+    return left;
+}
+
+/* A destination has credit for each shard, so those of one shard seldom follow each other. */
+static void flush_credits(struct dlv_worker *w)
+{
+    struct dlv_credit credits[BATCH];
+    for (bool more = true; more;) {
+        size_t n = 0;
+        while (n < BATCH && dlv_lane_next_credit(w->lane, &credits[n]))
+            n++;
+        more = n == BATCH;
+        while (n > 0)
+            n = send_credits(w, credits, n);
     }
-    if (m.credit.n > 0)
-        dlv_link_send(dlv_link_leader(w, m.credit.shard), false, &m);
 }
 
 static void ask_gate(struct dlv_worker *w, uint32_t shard, pr_mono now)
