@@ -36,6 +36,7 @@ enum {
     SCHED_COUNT_ROWS = 2048, SCHED_COUNT_MS = 5, /* background counting: after so many rows, a pause of so many ms */
     SCHED_BUSY_JOBS = 16, SCHED_BUSY_FACTOR = 5, /* with so many in flight, such pauses are so much longer */
     SCHED_UNHURRIED_DESTS = 128, SCHED_UNHURRIED_MS = 10,
+    SCHED_SMALL_ISSUING = 64,      /* destinations with a small backlog whose ISSUE records are not committed yet */
     SCHED_SEEK_ROWS = 32,          /* to begin a scan costs as much as to read so many */
 };
 
@@ -196,6 +197,7 @@ struct dest {
     uint64_t avail;
     uint32_t active;         /* proposed, issuing, in flight */
     uint32_t issuing;
+    bool was_small;          /* when the first of those began */
     uint32_t held;
     uint32_t n_flows;
     uint32_t mailing;        /* see sched_demand_marks */
@@ -300,7 +302,7 @@ struct sched {
     uint32_t watch_cursor;
     bool checking;
     uint64_t rows;
-    size_t n_cold;
+    size_t n_cold, small_issuing;
     size_t n_uncounted;
     struct pr_list uncounted;    /* the first one is being counted */
     struct sched_key count_from; /* of the first flow, rows before this key are counted */

@@ -133,6 +133,15 @@ static void ring_insert(struct flow *f, struct job *j)
     f->ring_n++;
 }
 
+static void count_issue(struct sched *s, struct dest *d, bool begins)
+{
+    if (begins && d->issuing == 0)
+        d->was_small = d->backlog < SCHED_SCAN_MAX;
+    s->small_issuing -= d->issuing > 0 && d->was_small;
+    d->issuing = begins ? d->issuing + 1 : d->issuing - 1;
+    s->small_issuing += d->issuing > 0 && d->was_small;
+}
+
 static void leave(struct sched *s, struct job *j)
 {
     enum sched_where from = (enum sched_where)j->state;
@@ -141,8 +150,11 @@ static void leave(struct sched *s, struct job *j)
         j->flow->ring_n--;
         s->ready_bytes -= j->size_bytes;
     }
-    if (from == SCHED_ISSUING && --j->dest->issuing < j->dest->reported)
-        sched_dest_touch(s, j->dest);
+    if (from == SCHED_ISSUING) {
+        count_issue(s, j->dest, false);
+        if (j->dest->issuing < j->dest->reported)
+            sched_dest_touch(s, j->dest);
+    }
     if (job_active(from)) {
         s->active--;
         sched_share_job_ends(s, j->flow->tenant->whole);
@@ -183,7 +195,8 @@ static void enter(struct sched *s, struct job *j, enum sched_where to, struct la
         s->active_bytes += j->size_bytes;
         lane->active++;
         j->dest->active++;
-        j->dest->issuing += to == SCHED_ISSUING;
+        if (to == SCHED_ISSUING)
+            count_issue(s, j->dest, true);
         j->dest->group->busy++;
         pr_list_push_back(&lane->jobs, &j->link);
         break;

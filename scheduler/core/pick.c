@@ -131,8 +131,19 @@ static void issue(struct sched *s, struct job *j, struct credit *c)
     s->act->issue(s->data, &out);
 }
 
+/* Thousands of small hosts may have credit at once. Their jobs would keep the log busy until that credit is stale. */
+static bool waits_for_log(const struct sched *s, const struct dest *d)
+{
+    return s->small_issuing >= SCHED_SMALL_ISSUING && d->avail > 0 && d->backlog > 0 && d->backlog < SCHED_SCAN_MAX &&
+           pr_list_empty(&d->classes[MAIL_CLASS_TRANSACTIONAL].queues);
+}
+
 void sched_dispatch(struct sched *s, struct dest *d)
 {
+    if (waits_for_log(s, d)) {
+        sched_dest_wait(d, &s->waiting);
+        return;
+    }
     while (s->dispatching && d->avail > 0 && !d->suspended) {
         enum mail_class class_ = MAIL_CLASS_NORMAL;
         struct dest_class *c = pick_class(s, d, &class_);

@@ -71,7 +71,7 @@ static void state_init(struct sched *s)
     s->count_from = (struct sched_key){0};
     memset(s->count, 0, sizeof s->count);
     memset(s->groups, 0, sizeof s->groups);
-    s->active = s->n_cold = s->shared_jobs = 0;
+    s->active = s->n_cold = s->shared_jobs = s->small_issuing = 0;
     s->ready_bytes = s->active_bytes = 0;
     s->rows = 0;
     s->n_issued = s->n_returned = s->n_released = s->n_evicted = s->n_unknown = 0;

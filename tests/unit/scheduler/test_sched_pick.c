@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 
 #include <cmocka.h>
 
@@ -152,11 +153,41 @@ static void test_lanes(void **state)
     shell_free(sh);
 }
 
+static void offer(struct shell *sh, uint32_t flow, enum mail_class class_, size_t messages, uint64_t credit)
+{
+    char name[16];
+    (void)snprintf(name, sizeof name, "%u", flow);
+    shell_flow(sh, flow, class_, "t", name);
+    file_many(sh, flow, messages, 100);
+    shell_credit(sh, 1, name, credit);
+}
+
+static void test_the_long_tail_waits_for_the_log(void **state)
+{
+    enum { FIRST_LARGE = 1, SMALL = 1000, CODE = SMALL + 2, SECOND_LARGE };
+    struct shell *sh = prepared(0);
+    (void)state;
+    offer(sh, FIRST_LARGE, MAIL_CLASS_BULK, 2000, 300);
+    for (uint32_t flow = 2; flow < 2 + SMALL; flow++)
+        offer(sh, flow, MAIL_CLASS_BULK, 2, 2);
+    assert_int_equal(sh->n_issues, 300 + 2 * SCHED_SMALL_ISSUING);
+    offer(sh, CODE, MAIL_CLASS_TRANSACTIONAL, 1, 1);
+    offer(sh, SECOND_LARGE, MAIL_CLASS_BULK, 2000, 30);
+    assert_int_equal(issued_of(sh, CODE), 1);
+    assert_int_equal(issued_of(sh, SECOND_LARGE), 30);
+    for (size_t i = 300; i < sh->n_issues; i++) /* those of the first large one stay open */
+        sched_issue_done(sh->sched, sh->now, &sh->issues[i].ref, true);
+    assert_int_equal(sh->n_issues, 300 + 2 * SMALL + 1 + 30);
+    sched_check_invariants(sh->sched);
+    shell_free(sh);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_classes),   cmocka_unit_test(test_tenants), cmocka_unit_test(test_sizes),
         cmocka_unit_test(test_due_order), cmocka_unit_test(test_reserve), cmocka_unit_test(test_lanes),
+        cmocka_unit_test(test_the_long_tail_waits_for_the_log),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
