@@ -21,6 +21,8 @@ size_t sched_flow_page(const struct sched *s, size_t *cursor, struct flow *page[
 {
     enum { LINE = 64 };
     size_t n = 0;
+    if (s->act->working != NULL)
+        s->act->working(s->data);
     for (; n < SCHED_FLOW_PAGE && (page[n] = pr_map_next(&s->flows, cursor, NULL)) != NULL; n++)
         for (size_t at = 0; at < sizeof *page[n]; at += LINE)
             __builtin_prefetch((const char *)page[n] + at);

@@ -135,6 +135,8 @@ struct sched_actions {
     /* The row's last attempt reached no host; a route names the flow's next hop. NULL: false. */
     bool (*unreached)(void *data, const struct sched_row *row);
     bool (*routed)(void *data, uint32_t flow);
+    /* Called now and then during a pass over all flows. May be NULL. */
+    void (*working)(void *data);
 };
 
 /* ---- lifecycle ---- */

@@ -190,6 +190,7 @@ static void on_post(struct pr_worker *w, void *posted, void *data)
     struct shard *s = data;
     struct sched_shard_post *p = posted;
     (void)w;
+    sched_shard_keep_alive(s);
     if (!s->failed) {
         switch (p->kind) {
         case SHARD_POST_MSG:

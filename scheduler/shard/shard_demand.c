@@ -4,6 +4,7 @@
 #include "scheduler/core/demand.h"
 #include "scheduler/shard/limits/shard_sites.h"
 #include "scheduler/shard/shard_clock.h"
+#include "scheduler/shard/shard_raft.h"
 #include "scheduler/state/source_book.h"
 
 struct lane_items {
@@ -31,6 +32,7 @@ static void add(struct shard *s, const uint32_t *lanes, size_t n, const struct w
 void sched_shard_demand(void *data, const struct sched_dest_ref *dest, uint32_t backlog, uint32_t weight)
 {
     struct shard *s = data;
+    sched_shard_keep_alive(s);
     if (sched_shard_site_awaited(s, dest->destination))
         return;
     struct sched_demand_marks marks = sched_demand_marks(s->sched, dest);

@@ -15,6 +15,7 @@
 #include "scheduler/shard/paths/path_table.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_parts.h"
+#include "scheduler/shard/shard_raft.h"
 #include "scheduler/state/silence_book.h"
 #include "scheduler/state/source_book.h"
 
@@ -186,6 +187,7 @@ static bool may_leave_for_relay(struct shard *s, const struct flow_entry *f, con
 static void find_way(struct shard *s, struct flow_entry *f, char **ret_destination, char **ret_source,
                      char **ret_refusing)
 {
+    sched_shard_keep_alive(s);
     char *own = sched_shard_destination(s, f);
     const struct pr_conf_source *source = source_for(s, f, own);
     const char *name = source == NULL ? "" : source->name, *relay = NULL;

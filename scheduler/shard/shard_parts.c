@@ -14,6 +14,7 @@
 #include "scheduler/shard/reports/shard_reports.h"
 #include "scheduler/shard/shard_demand.h"
 #include "scheduler/shard/shard_quarantine.h"
+#include "scheduler/shard/shard_raft.h"
 #include "scheduler/shard/shard_stats.h"
 
 /* clang-format off */
@@ -106,6 +107,7 @@ const struct sched_actions sched_shard_sched_actions = {
     .suspended = sched_shard_is_suspended,
     .unreached = sched_shard_row_unreached,
     .routed = sched_shard_flow_routed,
+    .working = sched_shard_keep_alive,
 };
 
 void sched_shard_parts_init(struct shard *s)

@@ -13,6 +13,7 @@
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_damage.h"
 #include "scheduler/shard/shard_parts.h"
+#include "scheduler/shard/shard_raft.h"
 
 enum work_kind { WORK_COMMAND = 1, WORK_MESSAGE, WORK_TOKEN };
 enum stage_of_message { STAGE_JOB, STAGE_RESULT }; /* success at one stage proves nothing about the other */
@@ -132,6 +133,7 @@ static void look(struct shard *s)
 
 static bool begin(struct shard *s, struct in_hand_work w)
 {
+    sched_shard_keep_alive(s);
     if (pr_in_hand_harmful(s->o.in_hand, w))
         return false;
     (void)pr_in_hand_take(s->o.in_hand, THE_SLOT, w);

@@ -11,4 +11,12 @@ void sched_shard_on_peer(struct shard *s, const struct pr_peer_frame *f);
 /* A frame that is not Raft's. from: the member, 0 for a shard of this node. */
 void sched_shard_on_peer_msg(struct shard *s, uint64_t from, struct pr_slice frame);
 
+/* For each step of work that comes in any number, such as a flow or a command. */
+static inline void sched_shard_keep_alive(void *shard)
+{
+    struct shard *s = shard;
+    if (s->raft != NULL)
+        pr_raft_host_keep_alive(s->raft);
+}
+
 #endif

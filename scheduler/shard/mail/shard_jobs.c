@@ -27,6 +27,7 @@
 #include "scheduler/shard/shard_flows.h"
 #include "scheduler/shard/shard_parts.h"
 #include "scheduler/shard/shard_quarantine.h"
+#include "scheduler/shard/shard_raft.h"
 #include "scheduler/shard/shard_timing.h"
 
 enum { JOBS_PER_MESSAGE = 64, PAYLOAD_SOFT_MAX = 1024 * 1024, BARE_MIN = 8 * 1024 };
@@ -57,6 +58,7 @@ void sched_shard_scan(void *data, const struct sched_scan *scan, struct sched_ro
     struct qread_sched_cursor cursor = {
         .due_ms = scan->from.due_ms, .msg_id = scan->from.msg_id, .group = (uint16_t)scan->from.group};
     uint64_t next_due = UINT64_MAX;
+    sched_shard_keep_alive(s);
     if (pr_qread_sched(s->stage, scan->flow, &cursor, scan->until_due_ms, (uint32_t)scan->limit, on_scan_row, &out,
                        &next_due) != 0)
         sched_shard_read_failed(s);

@@ -130,6 +130,8 @@ void pr_raft_host_connect(struct raft_host *h, struct raft_link *link, struct ra
 uint64_t pr_raft_host_leader(const struct raft_host *h, uint64_t *ret_term);
 /* The next heartbeat goes at once, so that followers apply what is committed. */
 void pr_raft_host_tell_commit(struct raft_host *h);
+/* Work that may keep the loop busy for an election timeout calls this often, also from within a callback. */
+void pr_raft_host_keep_alive(struct raft_host *h);
 
 /* Passes in a frame from this member. The link must have authenticated it and checked cluster and shard. Malformed
  * frames are dropped and counted. */

@@ -186,6 +186,9 @@ struct raft_host {
     uint64_t transfer_term; /* the latest that a leader has asked for */
     uint64_t led_commit; /* highest index that a leader has called committed; we may not have it yet */
     uint64_t turn_ms;  /* time of the last turn of the loop */
+    uint64_t kept_ms;  /* of the last sign of life from within a turn */
+    /* The last AppendEntries result that rejected nothing. */
+    struct raft_message confirmation;
     bool reading;      /* after a pause: waiting messages are read before libraft checks its timeouts */
     uint64_t new_term; /* a term that is not stored yet, because it waits for its vote. 0: none */
 

@@ -175,11 +175,43 @@ int pr_raft_net_send(struct raft_io *io, struct raft_io_send *req, const struct 
     struct raft_host *h = pr_container_of(io, struct raft_host, io);
     pr_raft_hooks_settle_term(h);
     send_frame(h, message);
+    if (message->type == RAFT_APPEND_ENTRIES_RESULT && message->append_entries_result.rejected == 0)
+        h->confirmation = *message;
     req->cb = cb;
     struct unsent *u = pr_new(struct unsent);
     u->req = req;
     pr_list_push_back(&h->unsent, &u->link);
     return 0; /* an error would interrupt libraft in the middle of a step */
+}
+
+/* It names an entry that the member has confirmed. With index 0, a rejection could not be told from a success. */
+static void send_heartbeat(struct raft_host *h, uint64_t node)
+{
+    const uint64_t match = pr_raft_members_match(h, node);
+    const struct raft_message m = {.type = RAFT_APPEND_ENTRIES,
+                                   .append_entries = {.term = h->raft.current_term,
+                                                      .prev_log_index = match,
+                                                      .prev_log_term = pr_log_ring_term(&h->log, match)}};
+    if (node == h->settings.node_id || m.append_entries.prev_log_term == 0)
+        return;
+    pr_buf_clear(&h->frame);
+    pr_raft_codec_encode(&m, &h->frame);
+    h->link->send(h->link->data, node, pr_buf_slice(&h->frame));
+}
+
+/* libraft must not be entered here. To the others, both signs of life look like frames that the network has delayed. */
+void pr_raft_host_keep_alive(struct raft_host *h)
+{
+    if (h->link == NULL || h->dead || h->closing)
+        return;
+    const uint64_t now_ms = uv_hrtime() / 1000000;
+    if (now_ms < PR_MAX(uv_now(h->loop), h->kept_ms) + h->settings.heartbeat_ms / 2)
+        return;
+    h->kept_ms = now_ms;
+    for (unsigned i = 0; h->raft.state == RAFT_LEADER && i < h->raft.configuration.n; i++)
+        send_heartbeat(h, h->raft.configuration.servers[i].id);
+    if (h->confirmation.server_id != 0 && h->confirmation.append_entries_result.term == h->raft.current_term)
+        send_frame(h, &h->confirmation);
 }
 
 void pr_raft_net_complete_sends(struct raft_host *h, int status)

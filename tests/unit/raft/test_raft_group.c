@@ -340,6 +340,42 @@ static void test_pause_begins_no_election(void **state)
     group_fini(&g);
 }
 
+/* All share one loop, which runs on. So a busy member has its link only for its signs of life. */
+static void work_for_long(struct group *g, struct node *busy)
+{
+    const uint64_t beat_ms = busy->settings.heartbeat_ms;
+    for (uint64_t ms = 0; ms < 5 * busy->settings.election_timeout_ms; ms += beat_ms) {
+        pr_raft_host_connect(busy->host, &busy->link, &busy->bulk);
+        loop_clock_advance(beat_ms / 2 + 1);
+        pr_raft_host_keep_alive(busy->host);
+        pr_raft_host_connect(busy->host, NULL, &busy->bulk);
+        group_run_ms(g, beat_ms / 2);
+    }
+    pr_raft_host_connect(busy->host, &busy->link, &busy->bulk);
+}
+
+static void test_long_work_begins_no_election(void **state)
+{
+    struct group g;
+    (void)state;
+    group_init(&g, 3, 9);
+    group_start(&g);
+    assert_true(group_run_until(&g, has_leader, NULL));
+    group_load(&g, 10);
+    struct node *leader = group_leader(&g), *away = a_follower(&g);
+    struct node *needed = &g.nodes[3 - leader->place - away->place];
+    const uint64_t term = node_stats(leader).term;
+    work_for_long(&g, leader);
+    group_isolate(&g, away->place, true);
+    work_for_long(&g, needed);
+    group_isolate(&g, away->place, false);
+    group_load(&g, 10);
+    group_check(&g);
+    assert_ptr_equal(group_leader(&g), leader);
+    assert_int_equal(node_stats(leader).term, term);
+    group_fini(&g);
+}
+
 /* Changes that would leave no reachable majority. */
 static void test_unsafe_changes_are_refused(void **state)
 {
@@ -514,6 +550,7 @@ int main(void)
         cmocka_unit_test(test_silence_frees_the_vote),
         cmocka_unit_test(test_election_across_terms),
         cmocka_unit_test(test_pause_begins_no_election),
+        cmocka_unit_test(test_long_work_begins_no_election),
         cmocka_unit_test(test_unsafe_changes_are_refused),
         cmocka_unit_test(test_a_transfer_is_not_an_election),
         cmocka_unit_test(test_transfer_under_load),
