@@ -3,7 +3,7 @@ import os
 import random
 import socket
 
-_FIRST, _SPAN = 10000, 2500
+_FIRST, _SPAN = 12000, 2500  # above the fixed ports of content filters, such as 10099 in a converted Postfix
 _worker = int((os.environ.get("PYTEST_XDIST_WORKER") or "gw0")[2:]) % 8
 _next = random.SystemRandom().randrange(_SPAN)
 
