@@ -131,11 +131,20 @@ static void issue(struct sched *s, struct job *j, struct credit *c)
     s->act->issue(s->data, &out);
 }
 
+static bool has_bystander(const struct dest_class *c)
+{
+    for (const struct pr_list *it = c->queues.next; it != &c->queues; it = it->next)
+        if (pr_list_entry(it, const struct queue, link)->tenant->whole->active < SCHED_SMALL_ISSUING)
+            return true;
+    return false;
+}
+
 /* Thousands of small hosts may have credit at once. Their jobs would keep the log busy until that credit is stale. */
 static bool waits_for_log(const struct sched *s, const struct dest *d)
 {
     return s->small_issuing >= SCHED_SMALL_ISSUING && d->avail > 0 && d->backlog > 0 && d->backlog < SCHED_SCAN_MAX &&
-           pr_list_empty(&d->classes[MAIL_CLASS_TRANSACTIONAL].queues);
+           pr_list_empty(&d->classes[MAIL_CLASS_TRANSACTIONAL].queues) &&
+           !has_bystander(&d->classes[MAIL_CLASS_NORMAL]) && !has_bystander(&d->classes[MAIL_CLASS_BULK]);
 }
 
 void sched_dispatch(struct sched *s, struct dest *d)
