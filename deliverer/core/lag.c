@@ -28,6 +28,11 @@ void dlv_lag_wake(struct dlv_lag *lag, pr_mono now)
 
 bool dlv_lag_is_high(const struct dlv_lag *lag) { return lag->ms >= HIGH_MS; }
 
+uint64_t dlv_lag_excess_ms(const struct dlv_lag *lag)
+{
+    return PR_MAX(PR_MAX(lag->ms, lag->worst_ms), (uint64_t)HIGH_MS) - HIGH_MS;
+}
+
 bool dlv_lag_was_high(const struct dlv_lag *lag, pr_mono now)
 {
     return lag->late_at.ms != 0 && pr_mono_since(now, lag->late_at) < LATELY_MS;

@@ -24,6 +24,8 @@ void dlv_lag_wake(struct dlv_lag *lag, pr_mono now);
 /* The delay costs open connections some of their throughput: now; in the last seconds. */
 bool dlv_lag_is_high(const struct dlv_lag *lag);
 bool dlv_lag_was_high(const struct dlv_lag *lag, pr_mono now);
+/* By how much the recent delay is too high. */
+uint64_t dlv_lag_excess_ms(const struct dlv_lag *lag);
 /* Since then the lane has kept a host waiting for so long that the host may have given up. */
 bool dlv_lag_has_stalled(const struct dlv_lag *lag, pr_mono since, pr_mono now);
 

@@ -8,6 +8,7 @@ enum {
     FAILING_MS = 60000,    /* a failure is forgotten when the destination has had no mail for so long */
     MOVING_MS = 1000,
     HUNG_MS = 5000,
+    TURNS_FOR_ANSWER = 8, /* of the lane, from the first question to a name server until the TCP handshake */
     LOOKS_MAX = 32,
     HOSTS_FOR_AILING = 3,
     PAUSE_FIRST_MS = 2000,
@@ -140,11 +141,12 @@ bool dlv_lane_is_useless(const struct dlv_lane *l, pr_mono now)
 
 /* --- failures and their end --- */
 
-static void fail(struct dlv_lane *l, struct dlv_dest *d, struct pr_slice error, pr_mono now)
+/* began: when the connection began to wait. If another one has succeeded since, this deliverer is not cut off. */
+static void fail(struct dlv_lane *l, struct dlv_dest *d, struct pr_slice error, pr_mono began, pr_mono now)
 {
     struct dest_reach *r = &d->reach;
     r->stalls_at = (pr_mono){0};
-    r->witnessed = false;
+    r->witnessed = l->reach.succeeded.ms > began.ms;
     dlv_lane_suspect_source(l, d, error, now);
     witness(l, d, now);
     dlv_dest_touch(l, d);
@@ -292,7 +294,7 @@ enum dlv_fault dlv_lane_unreached(struct dlv_lane *l, struct dlv_conn *conn, boo
             probe_failed(l, d, error, now);
         return DLV_FAULT_UNKNOWN;
     }
-    fail(l, d, error, now);
+    fail(l, d, error, now, now);
     if (!is_alone(d)) {
         /* Refusals beside the lane's last connections showed no limit. The gate withdraws those that it has heard. */
         d->pushback.news.refused = 0;
@@ -394,12 +396,17 @@ enum mail_reach dlv_reach_state(const struct dlv_lane *l, const struct dlv_dest 
     return d->reach.failing ? MAIL_REACH_FAILING : MAIL_REACH_FINE;
 }
 
+/* An answer that waits for an overloaded lane is no fault of the host, the network or the source. */
+static uint64_t stall_ms(const struct dlv_lane *l, const struct dest_reach *r)
+{
+    return r->stalls_at.ms == 0 ? UINT64_MAX : r->stalls_at.ms + TURNS_FOR_ANSWER * dlv_lag_excess_ms(&l->lag);
+}
+
 pr_mono dlv_reach_deadline(const struct dlv_lane *l, const struct dlv_dest *d)
 {
     const struct dest_reach *r = &d->reach;
     uint64_t due = r->moving && is_failing(l, d) ? r->moved_at.ms + MOVING_MS : UINT64_MAX;
-    if (r->stalls_at.ms != 0)
-        due = PR_MIN(due, r->stalls_at.ms);
+    due = PR_MIN(due, stall_ms(l, r));
     return (pr_mono){r->resting ? PR_MIN(due, r->rests_until.ms) : due};
 }
 
@@ -442,10 +449,11 @@ bool dlv_reach_plan(struct dlv_lane *l, struct dlv_dest *d, struct dlv_lane_acti
     }
     r->moved = false;
     r->moving = r->moved_at.ms != 0 && pr_mono_since(now, r->moved_at) < MOVING_MS;
-    if (r->stalls_at.ms != 0 && now.ms >= r->stalls_at.ms) {
+    if (now.ms >= stall_ms(l, r)) {
+        const pr_mono began = {r->stalls_at.ms - STALL_MS};
         r->stalls_at = (pr_mono){0};
         if (l->reach.probed != d || l->reach.probe == NULL) {
-            fail(l, d, PR_SLICE_LIT("a new connection got no answer"), now);
+            fail(l, d, PR_SLICE_LIT("a new connection got no answer"), began, now);
         } else if (l->reach.probe->state == DLV_CONN_OPENING) {
             /* Not marked as aborted: it goes on with the next host. */
             *ret = (struct dlv_lane_action){.type = DLV_LANE_ABORT, .dest = d, .conn = l->reach.probe};

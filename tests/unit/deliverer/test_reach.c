@@ -210,6 +210,43 @@ static void test_a_lone_lane_that_reaches_nothing_blames_nobody_and_goes_on(void
     world_end(&w);
 }
 
+static void test_a_lane_does_not_take_its_own_delay_for_a_silent_host(void **state)
+{
+    struct world w;
+    (void)state;
+    begin(&w);
+    (void)send_to(&w, names[0], MAIL_STANDING_ONE_OF_MANY);
+    for (int i = 0; i < 10; i++) {
+        dlv_lag_sleep(dlv_lane_lag(w.lane), w.now, w.now);
+        w.now.ms += 300;
+        dlv_lag_wake(dlv_lane_lag(w.lane), w.now);
+        run(&w, 0);
+        assert_true(i > 5 || returned(&w) == 0);
+    }
+    assert_int_equal(returned(&w), 1);
+    world_end(&w);
+}
+
+/* Otherwise it would give back all its jobs, and withdraw its sources. */
+static void test_three_slow_hosts_beside_a_success_are_not_the_lanes_fault(void **state)
+{
+    (void)state;
+    for (int succeeds = 0; succeeds < 2; succeeds++) {
+        struct world w;
+        begin(&w);
+        for (int i = 0; i < 3; i++)
+            deliver(&w, send_to(&w, names[i], MAIL_STANDING_ONE_OF_MANY));
+        for (int i = 0; i < 3; i++)
+            (void)send_to(&w, names[i], MAIL_STANDING_ONE_OF_MANY);
+        run(&w, 500);
+        if (succeeds)
+            deliver(&w, send_to(&w, "quick.example", MAIL_STANDING_ONE_OF_MANY));
+        run(&w, 300);
+        assert_int_equal(asks(&w, names[0]).reach, succeeds ? MAIL_REACH_FAILING : MAIL_REACH_NOTHING);
+        world_end(&w);
+    }
+}
+
 static void test_hosts_that_never_answered_prove_nothing_against_the_lane(void **state)
 {
     struct world w;
@@ -298,6 +335,8 @@ int main(void)
         cmocka_unit_test(test_a_lane_that_is_outdone_is_named_until_a_probe_passes),
         cmocka_unit_test(test_a_lane_that_is_named_probes_when_it_is_no_longer_outdone),
         cmocka_unit_test(test_a_lone_lane_that_reaches_nothing_blames_nobody_and_goes_on),
+        cmocka_unit_test(test_a_lane_does_not_take_its_own_delay_for_a_silent_host),
+        cmocka_unit_test(test_three_slow_hosts_beside_a_success_are_not_the_lanes_fault),
         cmocka_unit_test(test_hosts_that_never_answered_prove_nothing_against_the_lane),
         cmocka_unit_test(test_a_new_lane_is_patient_on_a_machine_that_has_been_up_for_days),
         cmocka_unit_test(test_a_lane_probes_as_soon_as_its_resolver_is_back),
