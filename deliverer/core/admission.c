@@ -13,6 +13,7 @@ enum {
     PRIORITY_PART = 4, /* of the admitted destinations */
     RELIEF_PART = 4,   /* of the running jobs */
     REVIEW_MS = 1000,
+    UNSERVED_PERIODS = 16, /* after these, its mail probably waits for another reason */
     BOTTLENECK_MS = 30000,
 };
 
@@ -62,7 +63,8 @@ static void admit(struct lane_admission *a, struct dlv_dest *d)
     a->largest = PR_MAX(a->largest, turn_of(0, dlv_credit_backlog(d)).size);
     pr_fair_queue_hold(&a->line, &d->admission.claim);
     pr_list_push_back(&a->admitted, &d->admission.claim.link);
-    d->admission.period = a->period;
+    d->admission.period = d->admission.first_period = a->period;
+    d->admission.served = false;
     d->admission.yielded = false;
     a->starting++;
 }
@@ -91,6 +93,7 @@ static size_t window_of(const struct dlv_lane *l)
 void dlv_admission_settle(struct dlv_lane *l, struct dlv_dest *d)
 {
     struct lane_admission *a = &l->admission;
+    d->admission.served |= d->n_ready + d->n_running > 0;
     if (d->n_ready + d->n_running > 0 && !dlv_admission_waits(d))
         return;
     uint64_t backlog = dlv_credit_backlog(d);
@@ -128,6 +131,7 @@ void dlv_admission_granted(struct dlv_lane *l, struct dlv_dest *d, const struct 
     if (d->admission.withheld && g->slots > 0 && dest_open(d) == 0)
         dlv_admission_leave(l, d);
     d->admission.withheld = g->withheld;
+    d->admission.served |= g->slots == 0;
 }
 
 bool dlv_admission_has_priority(const struct dlv_lane *l, const struct dlv_dest *d, const struct dlv_way *w)
@@ -210,6 +214,24 @@ static void review(struct dlv_lane *l)
     send_back(l, &r, true);
 }
 
+/* Those that still wait for a scheduler keep their places in the window. Otherwise a lane that is idle because the
+ * schedulers are busy would admit more and more. Returns their number. */
+static uint32_t carry_over(struct dlv_lane *l)
+{
+    struct lane_admission *a = &l->admission;
+    uint32_t n = 0;
+    for (struct pr_list *it = a->admitted.prev; it != &a->admitted; it = it->prev) {
+        struct dlv_dest *d = admitted_at(it);
+        if (a->period - d->admission.first_period > UNSERVED_PERIODS)
+            break;
+        if (d->admission.served || !d->gate->heard || n == window_of(l))
+            continue;
+        d->admission.period = a->period;
+        n++;
+    }
+    return n;
+}
+
 void dlv_admission_tick(struct dlv_lane *l, pr_mono now)
 {
     struct lane_admission *a = &l->admission;
@@ -222,6 +244,8 @@ void dlv_admission_tick(struct dlv_lane *l, pr_mono now)
     }
     if (dlv_lag_is_high(&l->lag) || l->behind || lacks_connections(l))
         a->window = (a->window + 1) / 2;
+    else if (crowded && a->unserved > a->window / 2)
+        a->window -= a->window / 8;
     else if (crowded || a->window < WINDOW_FIRST)
         a->window = PR_MIN(a->window + 1 + (lagged ? 0 : a->window / 8), (uint32_t)WINDOW_MAX);
     else if (a->starting < a->window / 2)
@@ -229,8 +253,8 @@ void dlv_admission_tick(struct dlv_lane *l, pr_mono now)
     a->jobs_per_connection = crowded ? JOBS_PER_CONNECTION_MAX : PR_MAX(a->jobs_per_connection - 1, 1U);
     if (!lagged || (!crowded && l->n_jobs < FEW))
         a->kept_up = now;
-    a->starting = 0;
     a->period++;
+    a->starting = a->unserved = crowded ? carry_over(l) : 0;
     a->period_end = pr_mono_add(now, DLV_LAG_PERIOD_MS);
 }
 

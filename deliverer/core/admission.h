@@ -18,8 +18,10 @@ struct dest_admission {
     struct pr_fair_claim claim; /* it waits, or is admitted */
     uint32_t mailing;
     uint32_t period; /* in which it was admitted; 0: it has delivered mail since */
-    bool withheld;   /* the gate has refused it any slot */
-    bool yielded;    /* it was sent back into the line, and may still have connections */
+    uint32_t first_period;
+    bool served;   /* since it was admitted, it has had a job, or the gate has answered without a slot */
+    bool withheld; /* the gate has refused it any slot */
+    bool yielded;  /* it was sent back into the line, and may still have connections */
 };
 
 struct lane_admission {
@@ -27,6 +29,7 @@ struct lane_admission {
     struct pr_list admitted; /* the claims that are held, oldest first */
     uint32_t window;
     uint32_t starting;            /* admitted in this period, and without a result */
+    uint32_t unserved;            /* of those, from earlier periods */
     uint32_t jobs_per_connection; /* more than one while destinations wait */
     uint32_t period;
     uint32_t largest; /* the class of size of the largest backlog in progress */

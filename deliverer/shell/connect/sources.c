@@ -128,13 +128,22 @@ static void check_range(struct dlv_worker *w, size_t first, size_t end, pr_mono 
 {
     for (size_t i = first; i < end; i++)
         sources_look(w, &w->set->sources[i], now);
-    dlv_lane_sources(w->lane, has_source, w);
 }
 
 void dlv_sources_check(struct dlv_worker *w, pr_mono now)
 {
     w->set->next_sources = pr_mono_add(now, SOURCES_EVERY_MS);
     check_range(w, 0, w->set->config->n_sources, now);
+    dlv_lane_sources(w->lane, has_source, w);
+}
+
+/* The lane looks at all its destinations, which may be a million. */
+static void check_again(struct dlv_worker *w, size_t first, size_t end, pr_mono now)
+{
+    uint64_t before = w->set->usable_digest;
+    check_range(w, first, end, now);
+    if (w->set->usable_digest != before)
+        dlv_lane_sources(w->lane, has_source, w);
 }
 
 void dlv_sources_check_some(struct dlv_worker *w, pr_mono now)
@@ -143,12 +152,12 @@ void dlv_sources_check_some(struct dlv_worker *w, pr_mono now)
     size_t n = set->config->n_sources, first = set->next_source, end = PR_MIN(n, first + SOURCES_AT_ONCE);
     set->next_source = end < n ? end : 0;
     set->next_sources = pr_mono_add(now, end < n ? 0 : SOURCES_EVERY_MS);
-    check_range(w, first, end, now);
+    check_again(w, first, end, now);
 }
 
 void dlv_source_check(struct dlv_worker *w, const char *name)
 {
     const struct source *s = dlv_source_find(w->set, pr_slice_str(name));
     if (s != NULL)
-        check_range(w, (size_t)(s - w->set->sources), (size_t)(s - w->set->sources) + 1, pr_clock_now().mono);
+        check_again(w, (size_t)(s - w->set->sources), (size_t)(s - w->set->sources) + 1, pr_clock_now().mono);
 }

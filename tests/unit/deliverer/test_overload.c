@@ -26,6 +26,7 @@ struct machine {
     uint64_t cost_ms; /* of a message */
     uint64_t tail_ms; /* a small host takes up to so much longer for one */
     size_t most_jobs;
+    pr_mono answers_from; /* the scheduler is busy until then */
 };
 
 static struct host *host_named(struct machine *m, struct pr_slice name)
@@ -49,6 +50,8 @@ static void play_scheduler(struct machine *m)
 {
     struct world *w = &m->w;
     dlv_lane_contact(w->lane, 0, TERM, w->now);
+    if (w->now.ms < m->answers_from.ms)
+        return;
     if (dlv_lane_gate_due(w->lane, 0, w->now)) {
         struct dlv_grant grants[PR_ARRAY_LEN(w->wants)];
         ask_gate(w);
@@ -229,6 +232,21 @@ static void test_a_quick_machine_holds_nothing_back(void **state)
     end(m);
 }
 
+static void test_a_lane_that_waits_for_its_scheduler_admits_no_more(void **state)
+{
+    (void)state;
+    struct machine *m = begin(0);
+    struct dlv_lane_counts c;
+    m->answers_from = pr_mono_add(m->w.now, 3000);
+    run(m, 2900);
+    dlv_lane_count(m->w.lane, &c);
+    assert_in_range(TAIL - c.waiting, 32, 200);
+    run(m, 20000);
+    for (unsigned i = 1; i < TAIL; i++)
+        assert_int_equal(m->hosts[i].delivered, 1 + i % 7);
+    end(m);
+}
+
 static void test_slow_hosts_with_much_mail_do_not_fill_the_lane(void **state)
 {
     (void)state;
@@ -272,6 +290,7 @@ int main(void)
         cmocka_unit_test(test_overload_delays_only_the_long_tail),
         cmocka_unit_test(test_a_tail_that_never_ends_takes_turns_beside_the_provider),
         cmocka_unit_test(test_a_quick_machine_holds_nothing_back),
+        cmocka_unit_test(test_a_lane_that_waits_for_its_scheduler_admits_no_more),
         cmocka_unit_test(test_slow_hosts_with_much_mail_do_not_fill_the_lane),
         cmocka_unit_test(test_a_provider_that_wants_all_connections_leaves_the_tail_some),
     };
