@@ -8,7 +8,7 @@ enum {
     SECOND_LANE_MS = 200,
     PATIENCE_MS = 1000,
     /* When all deliverers are busy with a large mailing, most destinations wait, and telling more lanes only adds to
-     * the load. So beyond the first doubling a shard tells only so many in this time. */
+     * the load. So a shard tells only so many in this time; at the same rate it picks those that get a second lane. */
     STARVING_LANES = 64,
     STARVING_MS = 100,
 };
@@ -348,13 +348,28 @@ static uint64_t due_ms(const struct pr_list *list, uint64_t after_ms)
     return pr_list_entry(list->next, const struct dest_demand, link)->since.ms + after_ms;
 }
 
+static bool is_one_of_many(struct sched *s, const struct dest *d)
+{
+    struct demands *all = &s->demands;
+    if (d->reported_urgent || d->backlog >= SCHED_SCAN_MAX || d->demand->others_first_until.ms != 0)
+        return false;
+    if (s->now.mono.ms >= all->early_until.ms) {
+        all->early_until = pr_mono_add(s->now.mono, PATIENCE_MS);
+        all->early = 0;
+    }
+    return ++all->early > STARVING_LANES * PATIENCE_MS / STARVING_MS;
+}
+
 static void add_second_lane(struct sched *s)
 {
     struct dest_demand *m = pr_list_entry(pr_list_pop_front(&s->demands.fresh), struct dest_demand, link);
     pr_list_push_back(&s->demands.waiting, &m->link);
     if (m->dest->backlog == 0) /* its jobs only wait for the log */
         return;
-    m->at_least = PR_MAX(m->at_least, 2U);
+    bool must_wait = is_one_of_many(s, m->dest);
+    if (must_wait)
+        wait_in(s, m->dest, &s->demands.starving);
+    m->at_least = PR_MAX(m->at_least, must_wait ? 1U : 2U);
     sched_dest_touch(s, m->dest);
     sched_dispatch(s, m->dest); /* slow lanes may have credit */
 }

@@ -41,6 +41,8 @@ struct demands {
     /* Each in the order of `since`: not yet widened by waiting; widened for less than a second; in vain. */
     struct pr_list fresh, waiting, starving;
     pr_mono starving_at;
+    pr_mono early_until;
+    uint32_t early; /* small destinations that were due for a second lane in that time */
 };
 
 void sched_demands_init(struct demands *all);

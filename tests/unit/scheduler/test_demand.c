@@ -11,11 +11,11 @@
 
 #include "sched_shell.h"
 
-enum { DELIVERERS = 12, THREADS = 3, LANES = DELIVERERS * THREADS, DESTS = 360 };
+enum { DELIVERERS = 12, THREADS = 3, LANES = DELIVERERS * THREADS, DESTS = 360, FLOOD = 10000 };
 
 struct fixture {
     struct shell shell;   /* first, because the actions get it */
-    uint64_t told[DESTS]; /* one bit for each lane that believes that mail waits */
+    uint64_t told[FLOOD]; /* one bit for each lane that believes that mail waits */
     unsigned items;
     uint64_t next_msg;
 };
@@ -26,7 +26,7 @@ static void on_demand(void *data, const struct sched_dest_ref *dest, uint32_t ba
     struct sched_demand_lanes to = sched_demand_lanes(f->shell.sched);
     uint32_t d = 0;
     (void)weight;
-    assert_int_equal(pr_parse_u32(dest->destination, DESTS - 1, &d), 0);
+    assert_int_equal(pr_parse_u32(dest->destination, FLOOD - 1, &d), 0);
     for (size_t i = 0; i < to.n_dropped; i++)
         f->told[d] &= ~(1ULL << to.dropped[i]);
     for (size_t i = 0; i < to.n_told; i++)
@@ -267,6 +267,18 @@ static void test_many_waiting_destinations_widen_slowly(void **state)
     shell_free(&f->shell);
 }
 
+static void test_a_flood_of_small_destinations_is_told_to_one_lane_each(void **state)
+{
+    struct fixture *f = shard_new(1);
+    (void)state;
+    for (unsigned d = 0; d < FLOOD; d++)
+        mail(f, d, d + 1 < FLOOD ? 1 : SCHED_SCAN_MAX);
+    pass(f, 2000);
+    assert_in_range(f->items, FLOOD + 640, FLOOD + 3000);
+    assert_int_equal(count(f->told[FLOOD - 1]), LANES);
+    shell_free(&f->shell);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -278,6 +290,7 @@ int main(void)
         cmocka_unit_test(test_a_lane_that_has_declined_waits_for_the_other_deliverers),
         cmocka_unit_test(test_a_second_without_a_job_doubles_the_lanes),
         cmocka_unit_test(test_many_waiting_destinations_widen_slowly),
+        cmocka_unit_test(test_a_flood_of_small_destinations_is_told_to_one_lane_each),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
