@@ -244,11 +244,9 @@ void dlv_admission_tick(struct dlv_lane *l, pr_mono now)
     }
     if (dlv_lag_is_high(&l->lag) || l->behind || lacks_connections(l))
         a->window = (a->window + 1) / 2;
-    else if (crowded && a->unserved > a->window / 2)
-        a->window -= a->window / 8;
-    else if (crowded || a->window < WINDOW_FIRST)
+    else if (crowded ? a->unserved <= a->window / 2 : a->window < WINDOW_FIRST)
         a->window = PR_MIN(a->window + 1 + (lagged ? 0 : a->window / 8), (uint32_t)WINDOW_MAX);
-    else if (a->starting < a->window / 2)
+    else if (crowded || a->starting < a->window / 2)
         a->window -= a->window / 8;
     a->jobs_per_connection = crowded ? JOBS_PER_CONNECTION_MAX : PR_MAX(a->jobs_per_connection - 1, 1U);
     if (!lagged || (!crowded && l->n_jobs < FEW))
