@@ -84,7 +84,7 @@ pr_layer(ingress_inject ingress/inject base json handlebars mail mime feedback a
 pr_layer(ingress_protocol ingress/protocol base mail mime smtp)
 pr_layer(ingress_cluster ingress/cluster base mail notes)
 pr_layer(ingress_shell ingress/shell base customers sys mail mime feedback dkim auth rewrite conf mailauth dns net table access checks http bus smtp daemon wire
-         pack notes link sender json client join deliverer_client ingress_core ingress_dialects ingress_inject ingress_protocol ingress_cluster)
+         pack notes link sender json formats client join deliverer_client ingress_core ingress_dialects ingress_inject ingress_protocol ingress_cluster)
 pr_layer(scheduler_gate scheduler/gate base smtp)
 pr_layer(scheduler_core scheduler/core base mail scheduler_gate)
 pr_layer(scheduler_objective scheduler/objective base mail)
@@ -117,6 +117,7 @@ pr_layer(scheduler_node scheduler/node base backup scheduler_backup scheduler_re
          scheduler_core scheduler_erasure scheduler_journal scheduler_stats scheduler_bus scheduler_api scheduler_merge json dep_curl dep_jansson)
 
 pr_embed(pr_conf pr_conf ${CMAKE_SOURCE_DIR}/common/conf/providers.yaml)
+pr_embed(pr_ingress_shell ing_readers ${CMAKE_SOURCE_DIR}/ingress/shell/readers/languages.json)
 pr_embed(pr_ingress_shell ing_inject ${CMAKE_SOURCE_DIR}/ingress/shell/http/openapi.json)
 if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64)$")
     set_source_files_properties(scheduler/storage/raftlog/checksum_wide.c PROPERTIES COMPILE_OPTIONS -mavx2)

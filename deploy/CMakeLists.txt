@@ -9,7 +9,7 @@ pr_layer(cli_migrate deploy/cli/migrate cli_base json cli_client cli_check cli_s
 pr_layer(cli_trial deploy/cli/trial cli_base json cli_client cli_init client conf dkim http ingress_core mail mime sys dep_jansson)
 pr_layer(cli_customers deploy/cli/customers cli_base json cli_client conf customers mail sys dep_jansson)
 pr_layer(cli_lists deploy/cli/lists cli_base json handlebars mail replies dep_jansson)
-pr_layer(cli_commands deploy/cli/commands cli_base cli_lists cli_client cli_check cli_customers cli_init cli_sendmail cli_trial feedback handlebars access auth backup bus client conf customers deliverer_nexthop deliverer_shell
+pr_layer(cli_commands deploy/cli/commands cli_base cli_lists cli_client cli_check cli_customers cli_init cli_sendmail cli_trial feedback formats handlebars access auth backup bus client conf customers deliverer_nexthop deliverer_shell
          dkim dns domain ingress_core join mail mailauth master mime net replies sender smtp sys table wire json dep_curl dep_jansson dep_openssl dep_pcre2 dep_uv)
 pr_layer(cli deploy/cli cli_base cli_client cli_init cli_sendmail cli_migrate cli_trial cli_customers cli_commands net sys wire)
 foreach(layer cli cli_commands cli_trial)

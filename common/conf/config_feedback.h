@@ -16,7 +16,15 @@ struct pr_conf_feedback_scope {
     size_t n_tenants;
 };
 
+struct pr_conf_feedback_relay {
+    char *source;
+    unsigned service; /* enum relay_service */
+    char *key;
+};
+
 struct pr_conf_feedback {
+    struct pr_conf_feedback_relay *relays;
+    size_t n_relays;
     struct pr_conf_feedback_key *keys;
     size_t n_keys; /* 0: all of it is off */
     struct {

@@ -19,6 +19,14 @@ bool pr_config_verp_via(const struct pr_config *c, const struct pr_conf_route *h
     return hop->kind != PR_ROUTE_HOST || c->feedback.verp.via_relay;
 }
 
+const struct pr_conf_feedback_relay *pr_config_feedback_relay(const struct pr_config *c, struct pr_slice source)
+{
+    for (size_t i = 0; i < c->feedback.n_relays; i++)
+        if (pr_slice_eq(source, pr_slice_str(c->feedback.relays[i].source)))
+            return &c->feedback.relays[i];
+    return NULL;
+}
+
 bool pr_config_makes_links(const struct pr_config *c) { return c->feedback.n_keys > 0 && c->feedback.unsubscribe.url != NULL; }
 
 bool pr_config_wants_unsubscribe(const struct pr_config *c, struct pr_slice tenant, enum mail_class class_)

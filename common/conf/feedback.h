@@ -28,5 +28,7 @@ enum pr_feedback_address {
 enum pr_feedback_address pr_config_feedback_address(const struct pr_config *c, struct pr_slice mailbox, pr_wall now, struct verp_name *ret);
 /* Appends the address that gets what is not understood. */
 void pr_config_feedback_forward_to(const struct pr_config *c, struct pr_buf *out);
+/* NULL: the source has no entry in feedback.relays. */
+const struct pr_conf_feedback_relay *pr_config_feedback_relay(const struct pr_config *c, struct pr_slice source);
 
 #endif

@@ -96,6 +96,10 @@ void pr_conf_change_json(const struct pr_conf_change *c, struct pr_buf *out);
 PR_MUST_USE int pr_config_edit(struct pr_slice text, const char *path, struct pr_slice value, struct pr_buf *out,
                                struct pr_buf *reterr);
 
+/* Adds a member, which is YAML on one line, to a list like "delivery.credentials" or "pools[default].sources". Errors as above. */
+PR_MUST_USE int pr_config_append(struct pr_slice text, struct pr_slice path, struct pr_slice member, struct pr_buf *out,
+                                 struct pr_buf *reterr);
+
 /* Appends "FILE:LINE" of an item; false: it has its default. element: the entry of a list of maps, or NULL. */
 bool pr_config_where(const struct pr_config *c, const char *path, const void *element, struct pr_buf *out);
 /* The same for a value of limits[], which may come from the entry "*". */

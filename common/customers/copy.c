@@ -50,6 +50,13 @@ static void take_template(struct copying *c, struct cust_template *t)
     take(c, &t->html);
 }
 
+static void take_list(struct copying *c, struct cust_list *l)
+{
+    struct pr_slice *const texts[] = {&l->title, &l->description, &l->logo, &l->colour, &l->done_url, &l->others};
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
+        take(c, texts[i]);
+}
+
 static size_t take_all(struct cust_object *o, void *memory)
 {
     struct copying c = {memory, sizeof *o};
@@ -61,6 +68,8 @@ static size_t take_all(struct cust_object *o, void *memory)
         take(&c, &o->as_credential.label);
     else if (o->kind == CUST_TEMPLATE)
         take_template(&c, &o->as_template);
+    else if (o->kind == CUST_LIST)
+        take_list(&c, &o->as_list);
     for (size_t i = 0; o->kind == CUST_TENANT && i < MAIL_CLASS_NR; i++)
         take(&c, &o->as_tenant.pool[i]);
     take(&c, &o->name);

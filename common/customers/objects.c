@@ -5,7 +5,7 @@
 
 #include "common/base/map.h"
 
-const char *const pr_cust_kind_names[CUST_KIND_NR] = {"tenant", "domain", "credential", "webhook", "template"};
+const char *const pr_cust_kind_names[CUST_KIND_NR] = {"tenant", "domain", "credential", "webhook", "template", "list"};
 
 struct cust_id pr_tenant_id(struct pr_slice name, pr_wall created)
 {

@@ -1,5 +1,5 @@
-/* objects.h - what the cluster stores about customers: tenants and their sending domains, credentials, webhooks and
- * templates.
+/* objects.h - what the cluster stores about customers: tenants and their sending domains, credentials, webhooks,
+ * templates and lists.
  *
  * An object is known by its kind and name. Names are unique in the cluster, so one look-up finds a domain or a
  * credential together with its tenant. Zero and empty members mean "as the configuration says".
@@ -11,7 +11,7 @@
 #include "common/customers/formats.h"
 #include "common/mail/envelope.h"
 
-enum cust_kind { CUST_TENANT, CUST_DOMAIN, CUST_CREDENTIAL, CUST_WEBHOOK, CUST_TEMPLATE, CUST_KIND_NR };
+enum cust_kind { CUST_TENANT, CUST_DOMAIN, CUST_CREDENTIAL, CUST_WEBHOOK, CUST_TEMPLATE, CUST_LIST, CUST_KIND_NR };
 enum { CUST_NAME_MAX = 255, CUST_KEYS_MAX = 4, CUST_HASH_LEN = 32, CUST_OBJECT_MAX = 32 << 10 };
 enum { CUST_TEMPLATE_MAX = 256 << 10 }; /* of its texts, in addition to CUST_OBJECT_MAX */
 
@@ -119,6 +119,19 @@ struct cust_template {
     struct pr_slice subject, text, html;
 };
 
+/* Its name is TENANT/LABEL, where the label is what mail names as its list. That of CUST_ALL_LISTS stands for all mail
+ * of the tenant, and has the look of the reader's page. */
+#define CUST_ALL_LISTS "all"
+enum { CUST_LOGO_MAX = 128 << 10 };
+struct cust_list {
+    struct pr_slice title, description;
+    bool is_public;
+    struct pr_slice logo /* a data: URL */, colour, done_url;
+    /* An ingress asks for "TENANT/", and gets CUST_ALL_LISTS with a line for each other list: label, "+" if it is
+     * public, title and description, with tabs between them. */
+    struct pr_slice others;
+};
+
 struct cust_object {
     enum cust_kind kind;
     struct pr_slice name;
@@ -132,6 +145,7 @@ struct cust_object {
         struct cust_credential as_credential;
         struct cust_webhook as_webhook;
         struct cust_template as_template;
+        struct cust_list as_list;
     };
 };
 

@@ -11,7 +11,7 @@
  *
  * An ingress gets domains without private keys. A deliverer gets no credentials, and domains with the key that is
  * CUST_KEY_SIGNING in clear; if that has no bytes, the scheduler could not decrypt it and the mail must wait. Neither
- * gets webhooks, and only an ingress gets templates.
+ * gets webhooks, and only an ingress gets templates and lists.
  *
  * Owns: a cache of bounded size. Thread: that of the links. Reentrancy: `answered` may ask and cancel. */
 #ifndef PR_LINK_CUSTOMERS_H

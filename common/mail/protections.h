@@ -10,7 +10,8 @@ enum mail_protection {
     MAIL_PROTECT_ALL_LISTS = 2,    /* our link unsubscribes from the tenant, not from one list */
     MAIL_PROTECT_BOUNCES = 4,      /* neither the null sender nor NOTIFY hides asynchronous bounces */
     MAIL_PROTECT_SUPPRESSIONS = 8, /* it changes the suppression list with MAIL_AUTHORITY_TENANT */
-    MAIL_LINK_FOR_TAGS = 128,      /* only of a message: the field that ours replaces has asked for MAIL_TAG_QUERY */
+    MAIL_LINK_FOR_ALL = 64,        /* only of a message: the field that ours replaces has asked for MAIL_ALL_QUERY, */
+    MAIL_LINK_FOR_TAGS = 128,      /* or for MAIL_TAG_QUERY */
 };
 enum { MAIL_PROTECTION_NR = 4 };
 extern const char *const pr_mail_protection_names[MAIL_PROTECTION_NR];

@@ -32,6 +32,14 @@ enum mail_cause pr_mail_cause_of_text(struct pr_slice text)
     return cause;
 }
 
+uint32_t pr_mail_list_group(struct pr_slice list)
+{
+    uint32_t id = 0;
+    bool is_group = pr_slice_istarts(list, PR_SLICE_LIT(MAIL_GROUP_LIST)) &&
+                    pr_parse_u32(pr_slice_from(list, strlen(MAIL_GROUP_LIST)), UINT32_MAX, &id) == 0;
+    return is_group ? id : 0;
+}
+
 bool pr_mail_suppression_yields(const struct mail_suppression *e, enum mail_authority to)
 {
     return e->authority == to || e->authority == MAIL_AUTHORITY_TENANT || to == MAIL_AUTHORITY_OPERATOR;

@@ -14,6 +14,13 @@ enum { MAIL_SUPPRESS_NAME_MAX = 255 /* address, tenant, list */, MAIL_SUPPRESS_R
 /* An unsubscribe link makes such an entry if it has this query. Mailgun's placeholder stands for such a link. */
 #define MAIL_TAG_QUERY "?tags"
 #define MAIL_TAG_PLACEHOLDER "%tag_unsubscribe_url%"
+/* With these a link leaves all mail, or shows all lists. */
+#define MAIL_ALL_QUERY "?all"
+#define MAIL_LISTS_QUERY "?lists"
+/* With its number, the list of one of SendGrid's groups. */
+#define MAIL_GROUP_LIST "asm-"
+/* 0: it is no such list. */
+uint32_t pr_mail_list_group(struct pr_slice list);
 
 /* Follows the name of a deleted tenant in the entries that go on protecting the recipients of its domains. */
 #define MAIL_DELETED_TENANT " (deleted)"
@@ -50,6 +57,13 @@ bool pr_mail_suppression_heard(const struct mail_heard *h, struct mail_suppressi
 /* The item for an entry or a removal; the second appends it. */
 struct mail_heard pr_mail_suppression_item(const struct mail_suppression *e);
 void pr_mail_suppression_encode(const struct mail_suppression *e, struct pr_buf *out);
+
+#define MAIL_UNDONE "undone by the reader" /* the reason of that removal */
+/* A reader's wish to take back her unsubscribe. The leader of shard 0 turns it into changes; as it is, it changes nothing. */
+static inline bool pr_mail_heard_is_undo(const struct mail_heard *h)
+{
+    return h->kind == MAIL_EVENT_UNSUPPRESSED && h->recipient.len == 0 && h->orcpt.len > 0;
+}
 
 /* The mail that a recipient is about to get. */
 struct mail_suppress_query {

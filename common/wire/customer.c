@@ -10,7 +10,10 @@ static bool is_name(struct pr_slice name)
     return name.len > 0 && name.len <= CUST_NAME_MAX && memchr(name.ptr, '\0', name.len) == NULL;
 }
 
-static size_t size_max(unsigned kind) { return CUST_OBJECT_MAX + (kind == CUST_TEMPLATE ? CUST_TEMPLATE_MAX : 0); }
+static size_t size_max(unsigned kind)
+{
+    return CUST_OBJECT_MAX + (kind == CUST_TEMPLATE || kind == CUST_LIST ? CUST_TEMPLATE_MAX : 0);
+}
 
 void pr_wire_customer_head_encode(const struct wire_customer_head *h, struct pr_buf *out)
 {
@@ -149,6 +152,19 @@ static Postrider__CustTemplate *put_template(struct pr_arena *arena, const struc
     return p;
 }
 
+static Postrider__CustList *put_list(struct pr_arena *arena, const struct cust_list *l)
+{
+    Postrider__CustList *p = PB_NEW(arena, Postrider__CustList, postrider__cust_list__init);
+    p->title = pb_from(l->title);
+    p->description = pb_from(l->description);
+    p->is_public = l->is_public;
+    p->logo = pb_from(l->logo);
+    p->colour = pb_from(l->colour);
+    p->done_url = pb_from(l->done_url);
+    p->others = pb_from(l->others);
+    return p;
+}
+
 void pr_wire_customer_encode(const struct cust_object *o, struct pr_buf *out)
 {
     struct pr_arena arena = {0};
@@ -168,6 +184,8 @@ void pr_wire_customer_encode(const struct cust_object *o, struct pr_buf *out)
         p.credential = put_credential(&arena, &o->as_credential);
     else if (o->kind == CUST_TEMPLATE)
         p.texts = put_template(&arena, &o->as_template);
+    else if (o->kind == CUST_LIST)
+        p.list = put_list(&arena, &o->as_list);
     else
         p.webhook = put_webhook(&arena, &o->as_webhook);
     pr_wire_customer_head_encode(&head, out);
@@ -272,6 +290,14 @@ static int get_template(const Postrider__CustTemplate *p, struct cust_template *
     return 0;
 }
 
+static int get_list(const Postrider__CustList *p, struct cust_list *l)
+{
+    WIRE_CHECK(p != NULL, PR_EPARSE);
+    *l = (struct cust_list){pb_slice(p->title),  pb_slice(p->description), p->is_public,       pb_slice(p->logo),
+                            pb_slice(p->colour), pb_slice(p->done_url),    pb_slice(p->others)};
+    return 0;
+}
+
 int pr_wire_customer_decode(struct pr_slice in, struct pr_arena *arena, struct cust_object *ret)
 {
     struct wire_customer_head h;
@@ -295,6 +321,8 @@ int pr_wire_customer_decode(struct pr_slice in, struct pr_arena *arena, struct c
         return get_credential(p->credential, &ret->as_credential);
     if (h.kind == CUST_TEMPLATE)
         return get_template(p->texts, &ret->as_template);
+    if (h.kind == CUST_LIST)
+        return get_list(p->list, &ret->as_list);
     return get_webhook(p->webhook, arena, &ret->as_webhook);
 }
 

@@ -15,6 +15,7 @@ static const struct {
     {"TENANT", "postrider tenant list --limit 1000 -o name --timeout 2s 2>/dev/null"},
     {"SENDING-DOMAIN", "postrider domain list --limit 1000 -o name --timeout 2s 2>/dev/null"},
     {"CREDENTIAL", "postrider credential list --limit 1000 -o name --timeout 2s 2>/dev/null"},
+    {"LIST", "postrider list list --limit 1000 -o name --timeout 2s 2>/dev/null"},
     {"TEMPLATE", "postrider template list --limit 1000 -o name --timeout 2s 2>/dev/null"},
     {"WEBHOOK", "postrider webhook list --limit 1000 -o name --timeout 2s 2>/dev/null"},
     {"STATE", "echo ready scheduled inflight held"},

@@ -270,6 +270,11 @@ const struct cli_command cli_commands[] = {
     {"sources", NULL, "", 0, 0, TAKES(SORTED), CLI_SHAPING, cli_cmd_sources,
      "list source IPs and the deliverers that have them (smtp_bind_address)",
      "Exit code 5: a source has no deliverer, because none of the machines allowed to use it has its addresses.\n"},
+    {"relay", "add", "SERVICE [NAME]", 1, 2, TAKES(CLI_PASSWORD_FILE, CLI_KEY_FILE, CLI_RELAY, CLI_RELAY_LOGIN, CLI_DAILY_CAP),
+     CLI_SHAPING, cli_cmd_relay_add, "keep SendGrid or Mailgun as a relay during the warm-up",
+     "SERVICE is sendgrid or mailgun, and the default NAME. The relay takes what the new addresses of its pool cannot send yet,\n"
+     "and reports its bounces, complaints and unsubscribes. Without --key-file, it only prints what to enter at the service.\n"},
+    {"relay", "list", "", 0, 0, NULL, CLI_SHAPING, cli_cmd_relay_list, "list the relays that report to us, with their URLs", NULL},
     {"sources", "suspend", "SOURCE", 1, 1, TAKES(SUSPEND), CLI_SHAPING, cli_cmd_suspend, "pause sending from a source IP",
      "Its mail uses the pool's other sources until the suspension ends. If the pool has no other source, the mail stays\n"
      "queued. Otherwise works like `dest suspend`.\n"},

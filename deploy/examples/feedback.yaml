@@ -36,3 +36,6 @@ feedback:
     key: /etc/postrider/tls/unsubscribe.key
     max_connections: 256
     proxy_networks: [127.0.0.0/8]
+  # The event webhook of a relay in sources. `postrider relay add` writes this.
+  # relays:
+  #   - {source: hosted, service: sendgrid, key: "file:/etc/postrider/relay.key"}

@@ -195,7 +195,9 @@ void ing_tx_decide_marks(struct ing_session *s)
     if (tx->import != NULL)
         ing_import_marks(tx->import, &said);
     ing_marks_decide(&said, s->o->party, s->login.len > 0 ? &s->party : NULL, &s->o->pools, &tx->marked);
+    bool by_application = s->login.len > 0 && s->party.source == PRINCIPAL_CREDENTIAL;
     const struct ing_list_signs signs = {.header = tx->header.seen,
+                                         .recipients = by_application ? tx->n_given : 0,
                                          .wants_link = tx->marks != NULL && tx->marks->data.placeholder.len > 0};
     if (ing_session_submits(s))
         ing_list_mail_classify(&tx->marked, &signs);

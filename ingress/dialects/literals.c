@@ -11,12 +11,12 @@ enum { EFFORT_FREE = 16 << 20, EFFORT_PER_OCTET = 16, GROWTH_FREE = 1 << 20 };
 #define BRACE "brace"
 
 const struct ing_asm_tag ing_asm_tags[ING_ASM_TAG_NR] = {
-    {"<%asm_group_unsubscribe_raw_url%>", NULL},
-    {"<%asm_global_unsubscribe_raw_url%>", NULL},
-    {"<%asm_preferences_raw_url%>", NULL},
-    {"<%asm_group_unsubscribe_url%>", "Unsubscribe From This List"},
-    {"<%asm_global_unsubscribe_url%>", "Unsubscribe From All Emails"},
-    {"<%asm_preferences_url%>", "Manage Email Preferences"}};
+    {"<%asm_group_unsubscribe_raw_url%>", NULL, ""},
+    {"<%asm_global_unsubscribe_raw_url%>", NULL, MAIL_ALL_QUERY},
+    {"<%asm_preferences_raw_url%>", NULL, MAIL_LISTS_QUERY},
+    {"<%asm_group_unsubscribe_url%>", "Unsubscribe From This List", ""},
+    {"<%asm_global_unsubscribe_url%>", "Unsubscribe From All Emails", MAIL_ALL_QUERY},
+    {"<%asm_preferences_url%>", "Manage Email Preferences", MAIL_LISTS_QUERY}};
 
 void ing_literals_init(struct ing_literals *l, struct ing_translation *t)
 {
@@ -34,7 +34,18 @@ void ing_literals_fini(struct ing_literals *l)
 
 static const char *query_of(struct pr_slice key, struct pr_slice name)
 {
-    return pr_slice_eq_str(key, MAIL_TAG_PLACEHOLDER) && pr_slice_eq_str(name, "unsubscribe_url") ? MAIL_TAG_QUERY : "";
+    if (!pr_slice_eq_str(name, "unsubscribe_url"))
+        return "";
+    for (size_t i = 0; i < ING_ASM_TAG_NR; i++)
+        if (pr_slice_eq_str(key, ing_asm_tags[i].key))
+            return ing_asm_tags[i].query;
+    return pr_slice_eq_str(key, MAIL_TAG_PLACEHOLDER) ? MAIL_TAG_QUERY : "";
+}
+
+static void note_key(struct ing_literals *l, struct pr_slice key)
+{
+    l->begins[(unsigned char)key.ptr[0]] = l->has_length[key.len] = true;
+    l->follows[(unsigned char)key.ptr[key.len > 1]] = true;
 }
 
 static bool add_key(struct ing_literals *l, struct pr_slice key, struct pr_slice name)
@@ -42,7 +53,7 @@ static bool add_key(struct ing_literals *l, struct pr_slice key, struct pr_slice
     if (key.len == 0 || key.len > ING_LITERAL_MAX || json_object_size(l->names) == ING_LITERALS_MAX)
         return ing_dialect_fail(l->t, "a request may replace %d different keys of 1 to %d octets", ING_LITERALS_MAX,
                                 ING_LITERAL_MAX);
-    l->begins[(unsigned char)key.ptr[0]] = l->has_length[key.len] = true;
+    note_key(l, key);
     return ing_dialect_put(l->t, l->names, key, name);
 }
 
@@ -100,6 +111,8 @@ static size_t match(struct ing_literals *l, struct pr_slice text)
 {
     if (text.len == 0 || !l->begins[(unsigned char)text.ptr[0]])
         return 0;
+    if (!l->has_length[1] && !l->follows[(unsigned char)text.ptr[text.len > 1]])
+        return 0;
     for (size_t n = PR_MIN(text.len, (size_t)ING_LITERAL_MAX); n > 0; n--) {
         size_t cost = l->has_length[n] ? n : (size_t)(n % EFFORT_PER_OCTET == 0);
         l->effort -= PR_MIN(l->effort, cost);
@@ -145,7 +158,8 @@ static bool rewrite(struct ing_literals *l, struct pr_slice text, bool handlebar
         const char *words =
             is_link && l->in_html ? words_of_link(pr_slice_head(text, at), pr_slice(text.ptr + at, n)) : NULL;
         if (words != NULL)
-            pr_buf_printf(out, "<a href=\"{{{unsubscribe_url}}}\">%s</a>", words);
+            pr_buf_printf(out, "<a href=\"{{{unsubscribe_url}}}%s\">%s</a>", query_of(pr_slice(text.ptr + at, n), name),
+                          words);
         else if (handlebars && !is_link)
             pr_buf_printf(out, "{{{[%c%.*s]}}}", ING_LITERAL_SIGN, PR_SLICE_ARG(name));
         else
@@ -169,7 +183,7 @@ bool ing_literals_rewrite_stored(struct ing_translation *t, struct pr_slice *tex
     const char *key;
     json_t *name;
     json_object_foreach (t->keys, key, name)
-        l.begins[(unsigned char)key[0]] = l.has_length[strlen(key)] = true;
+        note_key(&l, pr_slice_str(key));
     bool ok = rewrite(&l, *text, true, &out);
     *text = pr_arena_take(arena, &out);
     return ok;

@@ -17,7 +17,7 @@ enum { ING_LITERAL_SIGN = '%' }; /* begins their names in Handlebars */
 /* SendGrid's keys for the unsubscribe link. In HTML, those with words become a whole link. */
 enum { ING_ASM_TAG_NR = 6 };
 extern const struct ing_asm_tag {
-    const char *key, *words;
+    const char *key, *words, *query;
 } ing_asm_tags[ING_ASM_TAG_NR];
 
 struct ing_literals {
@@ -26,8 +26,9 @@ struct ing_literals {
     json_t *links; /* the keys that stand for our unsubscribe link */
     bool in_html;  /* the text that is being rewritten */
     bool begins[UCHAR_MAX + 1], has_length[ING_LITERAL_MAX + 1];
-    uint64_t effort; /* octets that may still be looked up */
-    size_t room;     /* and by which the texts may still grow */
+    bool follows[UCHAR_MAX + 1]; /* the second octet of a key */
+    uint64_t effort;             /* octets that may still be looked up */
+    size_t room;                 /* and by which the texts may still grow */
 };
 
 /* Makes the request one with substitutions in all its texts. */

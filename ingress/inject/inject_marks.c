@@ -80,7 +80,8 @@ static struct ing_list_signs list_signs(const struct inject_request *r)
     return (struct ing_list_signs){.header = r->raw_seen | scan.seen,
                                    .wants_link = r->has_link || r->placeholder.len > 0,
                                    .names_list = r->list.len > 0,
-                                   .streamed = r->streamed};
+                                   .streamed = r->streamed,
+                                   .recipients = r->n_rcpts};
 }
 
 bool ing_inject_decide_marks(struct inject_request *r, const struct principal *token, const struct pr_config *c, struct ing_marked *ret)

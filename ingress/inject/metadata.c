@@ -117,6 +117,8 @@ static const char *add_members(const json_t *request, struct mail_sender_data *d
     struct pr_slice pool = ing_dialect_text(json_object_get(request, "pool"));
     if (said->of[MAIL_MARK_POOL].len == 0 && pr_mail_text_valid(pool))
         said->of[MAIL_MARK_POOL] = pr_arena_dup(arena, pool);
+    if (said->of[MAIL_MARK_CLASS].len == 0)
+        said->of[MAIL_MARK_CLASS] = pr_arena_dup(arena, ing_dialect_text(json_object_get(request, "class")));
     if (fault != NULL)
         return pr_arena_printf(arena, "the metadata of the header %s", fault);
     return fit ? NULL

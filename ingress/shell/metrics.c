@@ -52,7 +52,7 @@ _Static_assert(PR_ARRAY_LEN(screen_results) == IM_SCREEN_LEFT + 2, "one label pe
 static const char *const milter_results[] = {"accepted", "rejected", "deferred", "discarded", "quarantined", "failed", NULL};
 const char *const ing_im_feedback_names[] = {"bounce", "complaint", "reply", "delay", "success", "unknown", "unmatched", "forged", "expired", NULL};
 _Static_assert(PR_ARRAY_LEN(ing_im_feedback_names) == IM_FEEDBACK_EXPIRED + 2, "one label per result");
-static const char *const unsubscribe_results[] = {"done", "page", "bad_token", "bad_request", "unavailable", NULL};
+static const char *const unsubscribe_results[] = {"done", "page", "bad_token", "bad_request", "unavailable", "undone", NULL};
 static const char *const folded[] = {"listener", "certificate", NULL};
 static const char *const files[] = {"tables", "users", "tokens", NULL};
 static const char *const commits[] = {POSTRIDER_COMMIT, NULL};

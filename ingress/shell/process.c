@@ -22,6 +22,7 @@
 #include "ingress/shell/node_internal.h"
 #include "ingress/shell/deliverability/senders.h"
 #include "ingress/shell/shares/shares.h"
+#include "ingress/shell/stages/stages.h"
 
 enum { DRAIN_MS = 30000, SECOND_MS = 1000, WORKERS_DEFAULT_MAX = 4, FILES_POLL_MS = 60000 };
 
@@ -60,6 +61,7 @@ static void release(struct node *n)
     ing_limits_free(n->shared.limits);
     ing_shares_free(n->shared.shares);
     ing_applications_free(n->shared.applications);
+    ing_list_senders_free(n->shared.list_senders);
     ing_guard_free(n->shared.guard);
     pr_dialogues_free(n->shared.dialogues);
     ing_milter_board_free(n->shared.milters);
@@ -168,6 +170,7 @@ static int start_workers(struct node *n)
     unsigned count = PR_MIN(count_workers(n->policy->config), (unsigned)NODE_WORKERS_MAX);
     n->shared.lanes = count;
     n->shared.shares = ing_shares_new(&n->shared.budget, n->shared.log, n->shared.lanes);
+    n->shared.list_senders = ing_list_senders_new(pr_random_seed());
     n->shared.applications = ing_applications_new(n->shared.log, n->shared.metrics, pr_random_seed());
     for (unsigned i = 0; i < count; i++) {
         int rc = ing_worker_start(&n->shared, n->policy, i, &n->workers[i]);

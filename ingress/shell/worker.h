@@ -29,6 +29,7 @@ struct shared {
     struct limits *limits;
     struct shares *shares;
     struct applications *applications;
+    struct list_senders *list_senders;
     struct guard *guard;
     struct dialogues *dialogues;
     struct milter_board *milters; /* those that do not answer */

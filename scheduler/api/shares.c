@@ -104,7 +104,7 @@ void sched_shares_apply(struct api_shares *s, struct pr_http_options *o)
 bool sched_shares_refuse_change(struct node *n, const struct pr_http_request *req, const struct api_operation *op,
                                 struct pr_http_response *out)
 {
-    static const char *const collections[] = {"tenants", "domains", "credentials", "webhooks", "templates"};
+    static const char *const collections[] = {"tenants", "domains", "credentials", "webhooks", "templates", "lists"};
     struct pr_slice rest, collection = pr_slice_cut(pr_slice_from(pr_slice_str(op->path), strlen(API_V1)), '/', &rest);
     if (!pr_http_method_changes(pr_http_method(req)) || !PR_IS_ONE_OF(collection, collections))
         return false;

@@ -400,3 +400,18 @@ export const showTemplate = drawer('templates', t =>
     ),
   ),
 );
+
+/* ---- lists ---- */
+
+export const showList = drawer('lists', l =>
+  show(
+    `List ${l.name}`,
+    originNote(l),
+    facts([
+      ['Title', l.title],
+      ['Description', l.description],
+      ['Public', l.public ? 'yes' : 'no'],
+    ]),
+    deletion('lists', l, 'Delete the list', 'Readers no longer see its name. Those who have left it stay out.'),
+  ),
+);

@@ -35,6 +35,7 @@ import {
   rights,
   showCredential,
   showDomain,
+  showList,
   showTemplate,
   showWebhook,
   statusOf,
@@ -405,6 +406,14 @@ const PARTS = [
     row: t => [cell('Changed', moment(t.changed_ms)), cell('Subject', t.subject || '–')],
     open: showTemplate,
     word: 'template',
+  },
+  {
+    kinds: 'lists',
+    title: 'Lists',
+    heads: ['Label', 'Title', 'Public'],
+    row: l => [cell('Title', l.title || '–'), cell('Public', l.public ? 'yes' : 'no')],
+    open: showList,
+    word: 'list',
   },
 ];
 

@@ -96,10 +96,12 @@ static void watch(struct shard *s)
 
 /* ---- look-ups of lanes ---- */
 
+enum { LISTS_MAX = 250 };
+
 static bool may_know(enum wire_role role, uint32_t kind)
 {
     return kind == CUST_TENANT || kind == CUST_DOMAIN ||
-           ((kind == CUST_CREDENTIAL || kind == CUST_TEMPLATE) && role == WIRE_ROLE_INGRESS);
+           ((kind == CUST_CREDENTIAL || kind == CUST_TEMPLATE || kind == CUST_LIST) && role == WIRE_ROLE_INGRESS);
 }
 
 static void prepare_keys(struct shard *s, enum wire_role role, struct cust_object *o)
@@ -114,11 +116,39 @@ static void prepare_keys(struct shard *s, enum wire_role role, struct cust_objec
     }
 }
 
+/* See struct cust_list. It has the revision of the last change of any object. */
+static int gather_lists(struct shard *s, const struct wire_customer *asked, struct wire_customer *ret)
+{
+    const struct cust_query q = {CUST_LIST, pr_slice_head(asked->name, asked->name.len - 1), .limit = LISTS_MAX};
+    struct cust_object *all = pr_arena_alloc(&s->turn, sizeof *all);
+    struct cust_page page;
+    struct pr_buf others = {0};
+    PR_TRY(pr_customer_list(s->stage, &q, &s->turn, &page));
+    ret->revision = page.n == 0 || q.tenant.len == 0 ? 0 : s->customers->told.revision;
+    if (ret->revision == 0 || ret->revision == asked->revision)
+        return 0;
+    *all = (struct cust_object){.kind = CUST_LIST, .name = asked->name, .tenant = q.tenant, .revision = ret->revision};
+    for (const struct cust_object *o = page.items; o < page.items + page.n; o++) {
+        const struct cust_list *l = &o->as_list;
+        struct pr_slice label = pr_slice_from(o->name, asked->name.len);
+        if (pr_slice_eq_str(label, CUST_ALL_LISTS))
+            all->as_list = *l;
+        else
+            pr_buf_printf(&others, "%.*s\t%s\t%.*s\t%.*s\n", PR_SLICE_ARG(label), l->is_public ? "+" : "",
+                          PR_SLICE_ARG(l->title), PR_SLICE_ARG(l->description));
+    }
+    all->as_list.others = pr_arena_take(&s->turn, &others);
+    ret->object = all;
+    return 0;
+}
+
 static int look_up(struct shard *s, enum wire_role role, const struct wire_customer *asked, struct wire_customer *ret)
 {
     *ret = (struct wire_customer){.kind = asked->kind, .name = asked->name};
     if (!may_know(role, asked->kind))
         return 0;
+    if (asked->kind == CUST_LIST)
+        return gather_lists(s, asked, ret);
     struct cust_object *o = pr_arena_alloc(&s->turn, sizeof *o);
     int rc = pr_customer_read(s->stage, (enum cust_kind)asked->kind, asked->name, &s->turn, o);
     if (rc != 0)

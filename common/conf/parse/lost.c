@@ -100,6 +100,7 @@ static const struct conf_lost_rule rules[] = {
     {"dkim.rotation.", C, CONF_LOST_DEFAULT, DEFAULT},
     {"feedback.unsubscribe.certificate", 0, CONF_LOST_FILE, "nobody answers unsubscribe links"},
     {"feedback.unsubscribe.key", 0, CONF_LOST_FILE, "nobody answers unsubscribe links"},
+    {"feedback.relays[].key", 0, CONF_LOST_DEFAULT, "the events of this relay are refused"},
     {"feedback.", I | D, CONF_LOST_DEFAULT, DEFAULT},
     {"forwarding.", I | D, CONF_LOST_DEFAULT, DEFAULT},
     {"dkim.", I | D, CONF_LOST_DEFAULT, DEFAULT},

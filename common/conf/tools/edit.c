@@ -297,3 +297,89 @@ int pr_config_edit_key(struct pr_slice text, size_t index, const char *path, str
     pr_buf_fini(&by);
     return ok ? 0 : PR_EINVAL;
 }
+
+/* ---- a further member of a list ---- */
+
+static const yaml_node_t *member_named(struct edit *e, const yaml_node_t *list, struct pr_slice name)
+{
+    if (list->type != YAML_SEQUENCE_NODE)
+        return NULL;
+    for (const yaml_node_item_t *i = list->data.sequence.items.start; i < list->data.sequence.items.top; i++) {
+        const yaml_node_pair_t *p = find_key(e, yaml_document_get_node(&e->doc, *i), PR_SLICE_LIT("name"));
+        const yaml_node_t *v = p == NULL ? NULL : yaml_document_get_node(&e->doc, p->value);
+        if (v != NULL && v->type == YAML_SCALAR_NODE && pr_slice_eq(pr_slice(v->data.scalar.value, v->data.scalar.length), name))
+            return yaml_document_get_node(&e->doc, *i);
+    }
+    return NULL;
+}
+
+static const yaml_node_t *last_leaf(struct edit *e, const yaml_node_t *n)
+{
+    for (;;)
+        if (n->type == YAML_MAPPING_NODE && n->data.mapping.style == YAML_BLOCK_MAPPING_STYLE)
+            n = yaml_document_get_node(&e->doc, n->data.mapping.pairs.top[-1].value);
+        else if (n->type == YAML_SEQUENCE_NODE && n->data.sequence.style == YAML_BLOCK_SEQUENCE_STYLE)
+            n = yaml_document_get_node(&e->doc, n->data.sequence.items.top[-1]);
+        else
+            return n;
+}
+
+static void extend(struct edit *e, const yaml_node_t *list, struct pr_slice member, struct pr_buf *out)
+{
+    struct pr_buf text = {0};
+    size_t at = offset_of(e, &list->start_mark) + 1;
+    bool empty = list->data.sequence.items.top == list->data.sequence.items.start;
+    if (!empty)
+        at = offset_of(e, &last_leaf(e, yaml_document_get_node(&e->doc, list->data.sequence.items.top[-1]))->end_mark);
+    if (list->data.sequence.style == YAML_FLOW_SEQUENCE_STYLE) {
+        pr_buf_printf(&text, "%s%.*s", empty ? "" : ", ", PR_SLICE_ARG(member));
+    } else {
+        at = next_line(e, at - 1);
+        pr_buf_printf(&text, "%s%*s- %.*s\n", e->text.ptr[at - 1] == '\n' ? "" : "\n", (int)list->start_mark.column, "", PR_SLICE_ARG(member));
+    }
+    splice(e, at, at, pr_buf_slice(&text), out);
+    pr_buf_fini(&text);
+}
+
+static bool append(struct edit *e, struct pr_slice member, struct pr_slice as_list, struct pr_buf *out)
+{
+    const yaml_node_t *key = NULL, *node = yaml_document_get_root_node(&e->doc);
+    for (size_t i = 0; i < e->n; i++) {
+        struct pr_slice name, part = pr_slice_cut(e->parts[i], '[', &name);
+        const yaml_node_pair_t *p = find_key(e, node, part);
+        if (p == NULL)
+            return name.len == 0 ? insert(e, i, key, node, as_list, out) : edit_refuse(e, "is not in this file");
+        key = yaml_document_get_node(&e->doc, p->key);
+        node = yaml_document_get_node(&e->doc, p->value);
+        if (name.len > 0 && (node = member_named(e, node, pr_slice_head(name, name.len - 1))) == NULL)
+            return edit_refuse(e, "is not in this file");
+    }
+    if (node == NULL || node->type != YAML_SEQUENCE_NODE)
+        return edit_refuse(e, "is not written as a list");
+    extend(e, node, member, out);
+    return true;
+}
+
+int pr_config_append(struct pr_slice text, struct pr_slice path, struct pr_slice member, struct pr_buf *out, struct pr_buf *reterr)
+{
+    struct pr_buf name = {0}, as_list = {0};
+    yaml_parser_t parser;
+    pr_buf_add(&name, path);
+    pr_buf_printf(&as_list, "[%.*s]", PR_SLICE_ARG(member));
+    struct edit e = {.text = text, .item = &(struct conf_item){.path = pr_buf_cstr(&name)}, .error = reterr};
+    while (path.len > 0 && e.n < DEPTH_MAX) {
+        size_t close = pr_slice_find(path, '[') < pr_slice_find(path, '.') ? pr_slice_find(path, ']') : 0;
+        const char *begin = path.ptr;
+        e.parts[e.n++] = pr_slice(begin, close + pr_slice_cut(pr_slice_from(path, close), '.', &path).len);
+    }
+    (void)yaml_parser_initialize(&parser);
+    yaml_parser_set_input_string(&parser, (const unsigned char *)(text.len > 0 ? text.ptr : ""), text.len);
+    bool loaded = yaml_parser_load(&parser, &e.doc) != 0;
+    bool ok = loaded ? append(&e, member, pr_buf_slice(&as_list), out) : edit_refuse(&e, "is in a file with errors");
+    if (loaded)
+        yaml_document_delete(&e.doc);
+    yaml_parser_delete(&parser);
+    pr_buf_fini(&name);
+    pr_buf_fini(&as_list);
+    return ok ? 0 : PR_EINVAL;
+}

@@ -9,7 +9,7 @@ enum { VERSION = 1, TAG_LEN = 16, PLAIN_MIN = 23, PLAIN_MAX = UNSUBSCRIBE_TOKEN_
 enum { FOLD_AT = 76 };
 
 /* Each use has its own key, so that the field's token does not work as a link. */
-static const char for_link[] = "unsubscribe", for_field[] = "recipient";
+static const char for_link[] = "unsubscribe", for_field[] = "recipient", for_relay[] = "relay";
 
 /* Encrypting writes the tag, decrypting checks it. */
 static bool run_cipher(struct pr_slice secret, const char *use, bool encrypt, struct pr_slice in, uint8_t tag[TAG_LEN],
@@ -75,8 +75,11 @@ static bool make_token(const struct feedback_keys *keys, const char *use, const 
     pr_buf_len16(&plain, w->list);
     pr_buf_len16(&plain, w->address);
     pr_buf_len16(&plain, plain.len + 2 + w->campaign.len <= PLAIN_MAX ? w->campaign : PR_SLICE_LIT(""));
-    if (w->tags.len > 0 && plain.len + 2 + w->tags.len <= PLAIN_MAX)
+    bool has_sender = w->sender.len > 0 && plain.len + 4 + w->tags.len + w->sender.len <= PLAIN_MAX;
+    if (has_sender || (w->tags.len > 0 && plain.len + 2 + w->tags.len <= PLAIN_MAX))
         pr_buf_len16(&plain, w->tags);
+    if (has_sender)
+        pr_buf_len16(&plain, w->sender);
     bool ok = keys->n > 0 && w->shard <= UINT8_MAX && plain.len <= PLAIN_MAX &&
               run_cipher(keys->secrets[0], use, true, pr_buf_slice(&plain), raw, raw + TAG_LEN);
     if (ok)
@@ -124,8 +127,9 @@ static bool parse(struct pr_slice plain, struct unsubscribe_wish *ret)
               pr_get_len16(&plain, &ret->list) == 0 && pr_get_len16(&plain, &ret->address) == 0 && pr_get_len16(&plain, &ret->campaign) == 0;
     ret->shard = shard;
     ret->class_ = (enum mail_class)class_;
-    ret->tags = PR_SLICE_LIT("");
-    return ok && (plain.len == 0 || pr_get_len16(&plain, &ret->tags) == 0);
+    ret->tags = ret->sender = PR_SLICE_LIT("");
+    return ok && (plain.len == 0 || pr_get_len16(&plain, &ret->tags) == 0) &&
+           (plain.len == 0 || pr_get_len16(&plain, &ret->sender) == 0);
 }
 
 static bool read_token(const struct feedback_keys *keys, const char *use, struct pr_slice token, struct pr_buf *room,
@@ -149,6 +153,17 @@ bool pr_unsubscribe_read(const struct feedback_keys *keys, struct pr_slice token
                          struct unsubscribe_wish *ret)
 {
     return read_token(keys, for_link, token, room, ret);
+}
+
+bool pr_relay_token(const struct feedback_keys *keys, const struct unsubscribe_wish *w, struct pr_buf *out)
+{
+    return make_token(keys, for_relay, w, out);
+}
+
+bool pr_relay_token_read(const struct feedback_keys *keys, struct pr_slice token, struct pr_buf *room,
+                         struct unsubscribe_wish *ret)
+{
+    return read_token(keys, for_relay, token, room, ret);
 }
 
 bool pr_recipient_field_read(const struct feedback_keys *keys, struct pr_slice value, struct pr_buf *room,

@@ -25,9 +25,10 @@ struct unsubscribe_wish {
     enum mail_class class_;
     struct pr_slice tenant, list, campaign, address;
     struct pr_slice tags; /* what the link leaves if it has MAIL_TAG_QUERY; empty: the list */
+    struct pr_slice sender; /* its domain, which the reader's page shows */
 };
 
-/* Appends the token, without campaign and tags if there is no room. False: there is no key, or no room even so. */
+/* Appends the token, without campaign, tags and sender if there is no room. False: there is no key, or no room even so. */
 PR_MUST_USE bool pr_unsubscribe_token(const struct feedback_keys *keys, const struct unsubscribe_wish *w, struct pr_buf *out);
 /* Appends URL/TOKEN. False: as above; nothing is appended. */
 PR_MUST_USE bool pr_unsubscribe_link(const struct feedback_keys *keys, const struct unsubscribe_wish *w, struct pr_slice url,
@@ -42,6 +43,10 @@ void pr_recipient_field(const struct feedback_keys *keys, const struct unsubscri
 /* Like pr_unsubscribe_read, for the value of that field, however it is folded. */
 PR_MUST_USE bool pr_recipient_field_read(const struct feedback_keys *keys, struct pr_slice value, struct pr_buf *room,
                                          struct unsubscribe_wish *ret);
+/* The same token, for what a relay reports later. */
+PR_MUST_USE bool pr_relay_token(const struct feedback_keys *keys, const struct unsubscribe_wish *w, struct pr_buf *out);
+PR_MUST_USE bool pr_relay_token_read(const struct feedback_keys *keys, struct pr_slice token, struct pr_buf *room,
+                                     struct unsubscribe_wish *ret);
 /* Does the body of a POST say List-Unsubscribe=One-Click, URL-encoded or as multipart/form-data? */
 bool pr_unsubscribe_is_asked(struct pr_slice body);
 

@@ -9,7 +9,19 @@
 #include "common/mail/suppression.h"
 #include "common/mail/timing.h"
 
-enum fate { NOTHING, ACCEPTED, DEFERRED, DELIVERED, DEAD, FAILED, SUPPRESSED, COMPLAINED, UNSUBSCRIBED, FATE_NR };
+enum fate {
+    NOTHING,
+    ACCEPTED,
+    DEFERRED,
+    DELIVERED,
+    DEAD,
+    FAILED,
+    SUPPRESSED,
+    COMPLAINED,
+    UNSUBSCRIBED,
+    RETURNED,
+    FATE_NR
+};
 
 struct facts {
     const json_t *event;
@@ -37,6 +49,8 @@ static enum fate fate_of(const struct facts *f)
     enum mail_event kind = pr_mail_event_named(text(f->event, "event"));
     if (kind == MAIL_EVENT_BOUNCED || kind == MAIL_EVENT_BOUNCED_LATER)
         return pr_failure_is_dead_address(f->failure) ? DEAD : FAILED;
+    if (kind == MAIL_EVENT_UNSUPPRESSED && pr_slice_eq_str(reason, MAIL_UNDONE) && text(f->event, "list").len > 0)
+        return RETURNED;
     if ((filtered && (kind == MAIL_EVENT_ACCEPTED || kind == MAIL_EVENT_DELIVERED)) ||
         (kind == MAIL_EVENT_DELETED && f->cause == MAIL_CAUSE_NR) ||
         (kind == MAIL_EVENT_COMPLAINED && !pr_mail_report_is_complaint(reason)))
@@ -105,6 +119,12 @@ static json_t *mailgun(const struct facts *f)
                                 : f->failure == PR_FAILURE_BLOCKED ? "espblock"
                                                                    : "generic"));
     }
+    struct pr_slice list = text(e, "list");
+    if (pr_slice_starts(list, PR_SLICE_LIT(MAIL_TAG_LIST)))
+        pr_tree_put(o, "tag", json_string(list.ptr + strlen(MAIL_TAG_LIST)));
+    else if (list.len > 0)
+        pr_tree_put(o, "mailing-list",
+                    json_pack("{s:s,s:o}", "address", list.ptr, "list-id", json_sprintf("<%s>", list.ptr)));
     /* A receiver's own reply must not pass for one of the codes above. */
     json_int_t code = suppressed ? listed[f->cause].code : PR_MIN(pr_tree_number(e, "code"), (json_int_t)599);
     if (failed || f->fate == DELIVERED)
@@ -135,10 +155,15 @@ static void add_bounce(const struct facts *f, json_t *o)
 
 static json_t *sendgrid(const struct facts *f)
 {
-    static const char *const names[FATE_NR] = {
-        [ACCEPTED] = "processed",    [DEFERRED] = "deferred",       [DELIVERED] = "delivered",
-        [DEAD] = "bounce",           [FAILED] = "bounce",           [SUPPRESSED] = "dropped",
-        [COMPLAINED] = "spamreport", [UNSUBSCRIBED] = "unsubscribe"};
+    static const char *const names[FATE_NR] = {[ACCEPTED] = "processed",
+                                               [DEFERRED] = "deferred",
+                                               [DELIVERED] = "delivered",
+                                               [DEAD] = "bounce",
+                                               [FAILED] = "bounce",
+                                               [SUPPRESSED] = "dropped",
+                                               [COMPLAINED] = "spamreport",
+                                               [UNSUBSCRIBED] = "unsubscribe",
+                                               [RETURNED] = "group_resubscribe"};
     static const char *const listed[MAIL_CAUSE_NR] = {[MAIL_CAUSE_BOUNCE] = "Bounced Address",
                                                       [MAIL_CAUSE_COMPLAINT] = "Spam Reporting Address",
                                                       [MAIL_CAUSE_UNSUBSCRIBE] = "Unsubscribed Address",
@@ -154,6 +179,13 @@ static json_t *sendgrid(const struct facts *f)
     pr_tree_put(o, "timestamp", json_integer((json_int_t)(f->ms / 1000)));
     pr_tree_put(o, "smtp-id", json_sprintf("<%s>", pr_tree_text(e, "message_id")));
     pr_tree_put(o, "category", copy_or(e, "tags", json_array()));
+    struct pr_slice list = text(e, "list");
+    if (pr_mail_list_group(list) != 0)
+        pr_tree_put(o, "asm_group_id", json_integer(pr_mail_list_group(list)));
+    if (list.len > 0 && (f->fate == UNSUBSCRIBED || f->fate == RETURNED))
+        pr_tree_put(o, "list", json_string(list.ptr));
+    if (list.len > 0 && f->fate == UNSUBSCRIBED)
+        pr_tree_put(o, "event", json_string("group_unsubscribe"));
     if (f->fate == DEAD || f->fate == FAILED)
         add_bounce(f, o);
     if (f->fate == SUPPRESSED)
@@ -189,7 +221,7 @@ static json_t *listmonk(const struct facts *f)
 json_t *pr_format_event(enum cust_format format, const json_t *event)
 {
     const struct facts f = facts_of(event);
-    if (f.fate == NOTHING)
+    if (f.fate == NOTHING || (f.fate == RETURNED && format != CUST_FORMAT_SENDGRID))
         return NULL;
     return format == CUST_FORMAT_MAILGUN ? mailgun(&f) : format == CUST_FORMAT_SENDGRID ? sendgrid(&f) : listmonk(&f);
 }

@@ -67,3 +67,43 @@ bool pr_sendgrid_public_key(struct pr_slice secret, struct pr_buf *out)
     EVP_PKEY_free(key);
     return len > 0;
 }
+
+bool pr_mailgun_verify(struct pr_slice key, struct pr_slice text, struct pr_slice signature)
+{
+    unsigned char ours[MAC_LEN], theirs[MAC_LEN];
+    return key.len > 0 && signature.len == 2 * sizeof theirs && pr_hex_read(signature, sizeof theirs, theirs) &&
+           mac(key, text, ours) && CRYPTO_memcmp(ours, theirs, sizeof ours) == 0;
+}
+
+static EVP_PKEY *read_key(struct pr_slice text)
+{
+    struct pr_buf der = {0};
+    bool decoded = pr_mail_base64_decode(text, &der) == 0 && der.len > 0;
+    const unsigned char *at = (const unsigned char *)der.ptr;
+    EVP_PKEY *key = decoded ? d2i_PUBKEY(NULL, &at, (long)der.len) : NULL;
+    pr_buf_fini(&der);
+    return key;
+}
+
+bool pr_sendgrid_is_key(struct pr_slice key)
+{
+    EVP_PKEY *parsed = read_key(key);
+    bool is_key = parsed != NULL;
+    EVP_PKEY_free(parsed);
+    return is_key;
+}
+
+bool pr_sendgrid_verify(struct pr_slice key, struct pr_slice text, struct pr_slice signature)
+{
+    struct pr_buf der = {0};
+    EVP_PKEY *parsed = read_key(key);
+    EVP_MD_CTX *context = EVP_MD_CTX_new();
+    bool ok = parsed != NULL && context != NULL && pr_mail_base64_decode(signature, &der) == 0 && der.len > 0 &&
+              EVP_DigestVerifyInit(context, NULL, EVP_sha256(), NULL, parsed) == 1 &&
+              EVP_DigestVerify(context, (const unsigned char *)der.ptr, der.len, (const unsigned char *)text.ptr,
+                               text.len) == 1;
+    EVP_MD_CTX_free(context);
+    EVP_PKEY_free(parsed);
+    pr_buf_fini(&der);
+    return ok;
+}

@@ -12,4 +12,9 @@ PR_MUST_USE bool pr_mailgun_sign(struct pr_slice secret, struct pr_slice text, s
 PR_MUST_USE bool pr_sendgrid_sign(struct pr_slice secret, struct pr_slice text, struct pr_buf *out);
 PR_MUST_USE bool pr_sendgrid_public_key(struct pr_slice secret, struct pr_buf *out);
 
+/* Check what the services have signed. key: as they show it. */
+bool pr_mailgun_verify(struct pr_slice key, struct pr_slice text, struct pr_slice signature);
+bool pr_sendgrid_verify(struct pr_slice key, struct pr_slice text, struct pr_slice signature);
+bool pr_sendgrid_is_key(struct pr_slice key);
+
 #endif

@@ -2,7 +2,8 @@
 
 #include "common/base/alloc.h"
 #include "common/conf/feedback.h"
-#include "common/delivery/feedback/unsubscribe.h"
+#include "common/conf/delivery/pool_relay.h"
+#include "common/delivery/feedback/relay_mark.h"
 #include "common/mail/protections.h"
 #include "common/sys/clock.h"
 #include "deliverer/shell/connect/conn.h"
@@ -34,7 +35,8 @@ void dlv_job_own_fields(const struct dlv_worker *w, struct job *job)
     struct pr_slice list = all_lists ? PR_SLICE_LIT("") : e->list;
     struct pr_slice tags = all_lists || !in_body ? PR_SLICE_LIT("") : e->data.tags;
     struct unsubscribe_wish wish = {name.shard, name.msg_id, name.group, e->class_, e->tenant, list, e->campaign,
-                                    job->group.rcpts[0].address, tags};
+                                    job->group.rcpts[0].address, tags,
+                                    pr_slice_from(e->sender, pr_slice_rfind(e->sender, '@') + 1)};
     struct verp_rules rules;
     struct pr_buf fields = {0}, link = {0}, proof = {0};
     pr_config_verp_rules(w->set->config, &rules);
@@ -42,19 +44,20 @@ void dlv_job_own_fields(const struct dlv_worker *w, struct job *job)
     if ((e->unsubscribe || in_body) && f->unsubscribe.url != NULL)
         (void)!pr_unsubscribe_link(&rules.keys, &wish, pr_slice_str(f->unsubscribe.url), &link);
     size_t plain_len = link.len;
-    if (tags.len > 0 && link.len > 0 && link.len < UNSUBSCRIBE_TOKEN_MAX)
-        pr_buf_str(&link, MAIL_TAG_QUERY);
-    struct pr_slice for_tags = pr_buf_slice(&link), plain = pr_slice_head(for_tags, plain_len);
+    bool for_all = (e->protections & MAIL_LINK_FOR_ALL) != 0;
+    if ((for_all || tags.len > 0) && link.len > 0 && link.len < UNSUBSCRIBE_TOKEN_MAX)
+        pr_buf_str(&link, for_all ? MAIL_ALL_QUERY : MAIL_TAG_QUERY);
+    struct pr_slice scoped = pr_buf_slice(&link), plain = pr_slice_head(scoped, plain_len);
     if (e->unsubscribe && link.len > 0)
-        pr_unsubscribe_fields((e->protections & MAIL_LINK_FOR_TAGS) != 0 ? for_tags : plain, &fields);
+        pr_unsubscribe_fields(for_all || (e->protections & MAIL_LINK_FOR_TAGS) != 0 ? scoped : plain, &fields);
     if (in_body)
-        job->link = pr_arena_dup(&job->arena, pr_slice_eq_str(e->placeholder, MAIL_TAG_PLACEHOLDER) ? for_tags : plain);
+        job->link = pr_arena_dup(&job->arena, pr_slice_eq_str(e->placeholder, MAIL_TAG_PLACEHOLDER) ? scoped : plain);
     pr_buf_fini(&link);
     if (f->n_complaint_addresses > 0)
         (void)!pr_verp_field(&rules, &name, dlv_return_path_date(e, rules.max_age_ms), &fields);
     job->own_fields = pr_arena_take(&job->arena, &fields);
     wish.list = e->list;
-    wish.tags = PR_SLICE_LIT("");
+    wish.tags = wish.sender = PR_SLICE_LIT("");
     if (f->n_complaint_addresses > 0 || e->verp)
         pr_recipient_field(&rules.keys, &wish, &proof);
     job->proof = pr_arena_take(&job->arena, &proof);
@@ -68,6 +71,27 @@ void dlv_job_add_proof(const struct dlv_worker *w, struct job *job)
         return;
     pr_buf_add(&fields, job->mail.prefix);
     pr_buf_add(&fields, job->proof);
+    job->mail.prefix = pr_arena_take(&job->arena, &fields);
+}
+
+void dlv_job_mark_for_relay(const struct dlv_worker *w, struct job *job)
+{
+    const struct pr_config *c = w->set->config;
+    const struct mail_envelope *e = &job->envelope;
+    if (c->feedback.n_relays == 0 || job->conn == NULL || !pr_mail_is_suppressible(e))
+        return;
+    struct pr_slice source = dlv_dest_pool(job->conn->core.dest);
+    const struct pr_conf_feedback_relay *relay = pr_config_feedback_relay(c, source);
+    const struct pr_conf_source *via = pr_config_pool_relay(c, source);
+    if (relay == NULL || via == NULL || !pr_slice_ieq(pr_slice_str(job->conn->hop->text), pr_slice_str(via->via.text)))
+        return;
+    const struct verp_name name = name_of(job);
+    const struct unsubscribe_wish wish = {name.shard, name.msg_id, name.group, e->class_, e->tenant, e->list, .campaign = e->campaign};
+    struct verp_rules rules;
+    struct pr_buf fields = {0};
+    pr_config_verp_rules(c, &rules);
+    pr_buf_add(&fields, job->mail.prefix);
+    pr_relay_mark_field(&rules.keys, (enum relay_service)relay->service, wish, &job->group, &fields);
     job->mail.prefix = pr_arena_take(&job->arena, &fields);
 }
 

@@ -15,6 +15,8 @@ void dlv_job_own_fields(const struct dlv_worker *w, struct job *job);
 /* Appends job->proof to mail.prefix, unless the message leaves exactly as it is stored. Call it after signing, so that
  * the recipients of a message can still share a signature. */
 void dlv_job_add_proof(const struct dlv_worker *w, struct job *job);
+/* Appends to mail.prefix what a relay of feedback.relays repeats in its events. Call it after signing: the relay removes it. */
+void dlv_job_mark_for_relay(const struct dlv_worker *w, struct job *job);
 /* The domain that a return path of the job would have; empty: that of its sender. */
 struct pr_slice dlv_job_path_domain(const struct dlv_worker *w, const struct job *job);
 /* Sets mail.return_path. Call it when the sender has its final domain. */

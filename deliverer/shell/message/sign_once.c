@@ -176,7 +176,9 @@ bool dlv_job_seal(struct dlv_worker *w, struct job *job, struct pr_slice head, b
     bool was_sealed = job->sealed;
     if (!seal_once(w, job, head, whole, ret_verdict))
         return false;
-    if (!was_sealed)
+    if (!was_sealed) {
         dlv_job_add_proof(w, job);
+        dlv_job_mark_for_relay(w, job);
+    }
     return job->mail.complete || !dlv_header_must_wait(w, job, head, ret_verdict);
 }

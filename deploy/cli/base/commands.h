@@ -16,6 +16,11 @@ int cli_cmd_migrate_queue(struct cli *c);
 int cli_cmd_top(struct cli *c);
 int cli_cmd_dest_list(struct cli *c);
 int cli_cmd_sources(struct cli *c);
+int cli_cmd_relay_add(struct cli *c);
+int cli_cmd_relay_list(struct cli *c);
+/* For `status`: a line for each relay that only takes overflow. sources: as in /api/v2/sources. */
+struct json_t;
+void cli_relay_lines(const struct json_t *sources, struct pr_buf *out);
 int cli_cmd_dest_show(struct cli *c);
 int cli_cmd_suspend(struct cli *c);
 int cli_cmd_campaign_send(struct cli *c);

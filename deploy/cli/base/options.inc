@@ -67,6 +67,9 @@ OPTION(CLI_DATA_DIR, "data-dir", 0, "DIR", "directory of the queue (default /var
 OPTION(CLI_LISTEN, "listen", 0, "ADDRESS", "address:port of the SMTP server")
 OPTION(CLI_RELAY, "relay", 0, "HOST[:PORT]", "send all mail through this relay (default port 587); none: directly")
 OPTION(CLI_RELAY_LOGIN, "relay-login", 0, "LOGIN", "login at the relay; the password is read from standard input")
+OPTION(CLI_PASSWORD_FILE, "password-file", 0, "FILE", "file with the password for the relay")
+OPTION(CLI_KEY_FILE, "key-file", 0, "FILE", "file with the key that checks the service's webhook")
+OPTION(CLI_DAILY_CAP, "daily-cap", 0, "N", "most messages that the relay gets in a day")
 OPTION(CLI_SERVICE, "service", 0, NULL,
        "set up a service for customers: submission, the HTTP API, unsubscribe links and complaints")
 OPTION(CLI_MAILINGS, "mailings", 0, NULL,
@@ -90,7 +93,7 @@ OPTION(CLI_DNS, "dns", 0, "SERVERS", "name servers: address or address:port, sep
 OPTION(CLI_FILE, "file", 'f', "FILE", "file to read")
 OPTION(CLI_CREDENTIAL, "credential", 0, "LABEL", "also create a credential with this label, like default")
 OPTION(CLI_WEBHOOK, "webhook", 0, "URL", "also create a webhook that sends the tenant's events to this URL")
-OPTION(CLI_CASCADE, "cascade", 0, NULL, "also delete the tenant's domains, credentials, webhooks and templates")
+OPTION(CLI_CASCADE, "cascade", 0, NULL, "also delete the tenant's domains, credentials, webhooks, templates and lists")
 OPTION(CLI_MAIL, "mail", 0, "ACTION", "what to do with the tenant's queued mail: bounce, delete or deliver")
 OPTION(CLI_ORIGIN, "origin", 0, "ORIGIN", "whose suspension to end: operator or guard")
 OPTION(CLI_PRUNE, "prune", 0, NULL,

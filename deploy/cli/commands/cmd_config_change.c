@@ -352,17 +352,27 @@ int cli_cmd_config_set(struct cli *c)
     return code;
 }
 
+/* A key that ends in [] gets a further member. */
+static int edit_pair(struct pr_slice text, const char *const *pair, struct pr_buf *out, struct pr_buf *why)
+{
+    struct pr_slice key = pr_slice_str(pair[0]), value = pr_slice_str(pair[1]);
+    return pr_slice_iends(key, PR_SLICE_LIT("[]")) ? pr_config_append(text, pr_slice_head(key, key.len - 2), value, out, why)
+                                                   : pr_config_edit(text, pair[0], value, out, why);
+}
+
 int cli_config_set_together(const struct cli *c, const char *const *pairs)
 {
-    struct pr_buf scratch = {0}, why = {0}, part = {0};
+    struct pr_buf scratch = {0}, why = {0}, part = {0}, first = {0};
     struct pr_config *after = NULL;
     struct edit e;
     const char *file = cli_config_path(c, true, &scratch);
-    bool one = pr_config_file_for(file, pairs[0], &part) == 0;
+    pr_buf_add(&first, pr_slice_cut(pr_slice_str(pairs[0]), '[', &(struct pr_slice){0}));
+    bool one = pr_config_file_for(file, pr_buf_cstr(&first), &part) == 0;
     int code = edit_open(&e, pr_buf_cstr(&part));
+    pr_buf_fini(&first);
     for (const char *const *p = pairs; code == CLI_OK && *p != NULL; p += 2) {
         pr_buf_clear(&e.now);
-        if (!one || pr_config_edit(pr_buf_slice(&e.old), p[0], pr_slice_str(p[1]), &e.now, &why) != 0)
+        if (!one || edit_pair(pr_buf_slice(&e.old), p, &e.now, &why) != 0)
             code = cli_fail(CLI_FAILED, "set %s to %s with an editor. %s", p[0], p[1], pr_buf_cstr(&why));
         pr_buf_clear(&e.old);
         pr_buf_add(&e.old, pr_buf_slice(&e.now));

@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "common/net/start_note.h"
+#include "common/conf/delivery/pool_relay.h"
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/table.h"
@@ -199,6 +200,7 @@ static void print_status(const struct cli *c, const json_t *o, struct pr_buf *ou
         pr_buf_printf(out, "backup: restorable up to %s UTC\n", cli_time(cli_api_num(o, "restorable_ms")).text);
     else if (json_object_get(o, "restorable_ms") != NULL)
         pr_buf_str(out, "backup: none is known to be restorable\n");
+    cli_relay_lines(json_object_get(o, "sources"), out);
     pause_line(json_object_get(o, "suspensions"), out);
     print_health(o, out);
 }
@@ -315,6 +317,8 @@ static int fetch_status(struct api *a, const struct cli *c, json_t **ret)
     if (a->missing == 0 && cli_api_bool(*ret, "ready")) { /* a silent node would be waited for twice */
         if (c->output == CLI_TABLE)
             fetch_field(a, "/api/v2/suspensions", "suspensions", *ret);
+        if (c->output == CLI_TABLE && pr_config_has_pool_relays(a->config))
+            fetch_field(a, "/api/v2/sources", "sources", *ret);
         if (a->config->backup.to != NULL)
             fetch_field(a, "/api/v2/backups", "restorable_ms", *ret);
     }

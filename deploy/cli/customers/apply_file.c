@@ -16,7 +16,7 @@ enum { ENTRIES_AT_ONCE = 5 };
 
 #define EXAMPLE "begin the file with the lines \"set: NAME\" and \"tenants:\""
 
-static const char *const lists[] = {"domains", "credentials", "webhooks", "templates"};
+static const char *const lists[] = {"domains", "credentials", "webhooks", "templates", "lists"};
 
 static const struct conf_node *member(const struct conf_node *map, struct pr_slice key)
 {
@@ -90,7 +90,9 @@ static bool add_request(struct apply_file *f, const struct conf_node *node, json
 static void read_tenant(struct apply_file *f, const struct conf_node *node)
 {
     json_t *whole = to_json(f, node);
-    size_t count = json_object_get(whole, "templates") != NULL ? 1 : ENTRIES_AT_ONCE; /* two may not fit in a commit */
+    size_t count = json_object_get(whole, "templates") != NULL || json_object_get(whole, "lists") != NULL
+                       ? 1
+                       : ENTRIES_AT_ONCE; /* two may not fit in a commit */
     if (json_string_length(json_object_get(whole, "name")) == 0)
         conf_error(&f->report, node->mark, "write \"- name: NAME\"", "a tenant needs a name");
     else
@@ -125,7 +127,7 @@ static void read_root(struct apply_file *f, const struct conf_node *root)
     for (const struct conf_node *n = root->first; n != NULL; n = n->next)
         if (n != tenants && !pr_slice_eq_str(n->key, "set"))
             conf_error(&f->report, n->key_mark,
-                       "domains, credentials, webhooks and templates belong below their tenant",
+                       "domains, credentials, webhooks, templates and lists belong below their tenant",
                        "unknown key \"%.*s\"; expected set and tenants", PR_SLICE_ARG(n->key));
     read_set(f, root);
     /* A file that was cut short must not empty the set. */

@@ -1,6 +1,7 @@
 /* cmd_objects.c - tenants and their objects: list, show, add, set, move, verify, rotate and delete. */
 #include <string.h>
 
+#include "common/base/base64.h"
 #include "common/base/scan.h"
 #include "common/base/text.h"
 #include "common/conf/delivery/local.h"
@@ -117,6 +118,27 @@ static int add_file(struct act *a, const char *field, const char *path)
     return code;
 }
 
+static int add_logo(struct act *a, const char *path)
+{
+    static const char *const ends[][2] = {{".png", "png"}, {".jpg", "jpeg"},  {".jpeg", "jpeg"},
+                                          {".gif", "gif"}, {".webp", "webp"}, {".svg", "svg+xml"}};
+    struct pr_buf picture = {0}, url = {0};
+    for (size_t i = 0; i < PR_ARRAY_LEN(ends); i++)
+        if (pr_slice_iends(pr_slice_str(path), pr_slice_str(ends[i][0])))
+            pr_buf_printf(&url, "data:image/%s;base64,", ends[i][1]);
+    if (url.len == 0)
+        return cli_fail(CLI_USAGE, "the name of the logo must end in .png, .jpg, .gif, .webp or .svg");
+    int err = cli_read_file(path, CUST_LOGO_MAX, &picture, NULL);
+    int code = err == 0 ? CLI_OK
+                        : cli_fail(CLI_FAILED, "cannot read %s, which may have %d KiB: %s", path, CUST_LOGO_MAX >> 10,
+                                   strerrordesc_np(err));
+    pr_mail_base64_encode(pr_buf_slice(&picture), &url);
+    (void)json_object_set_new(a->body, "logo", json_string(pr_buf_cstr(&url)));
+    pr_buf_fini(&picture);
+    pr_buf_fini(&url);
+    return code;
+}
+
 /* The words after the name, and --file. */
 static int add_settings(struct act *a)
 {
@@ -140,6 +162,8 @@ static int add_settings(struct act *a)
         else if (given[0] != '\0') /* or a forgotten @ would mail the name of the file */
             code = cli_fail(CLI_USAGE, "write %s=@FILE, or @- for standard input", bodies[i]);
     }
+    if (code == CLI_OK && a->kind == CUST_LIST && cli_api_str(a->body, "logo")[0] == '@')
+        code = add_logo(a, cli_api_str(a->body, "logo") + 1);
     const char *field = a->kind == CUST_DOMAIN ? "private_key" : "secret";
     return code == CLI_OK && cli_has(a->c, CLI_FILE) ? add_file(a, field, a->c->values[CLI_FILE]) : code;
 }
@@ -164,7 +188,7 @@ static int add(struct act *a)
     (void)json_object_set_new(a->body, by_label ? "tenant" : "name", json_stringn(name.ptr, name.len));
     if (label.ptr != NULL)
         (void)json_object_set_new(a->body, "label", json_stringn(label.ptr, label.len));
-    else if (a->kind == CUST_TEMPLATE)
+    else if (a->kind == CUST_TEMPLATE || a->kind == CUST_LIST)
         return cli_fail(CLI_USAGE, "name it TENANT/LABEL, or default/LABEL for mail without a tenant");
     if (a->kind == CUST_DOMAIN && !cli_has(a->c, CLI_TENANT))
         return cli_fail(CLI_USAGE, "--tenant is required");

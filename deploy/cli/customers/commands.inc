@@ -18,6 +18,10 @@
     "supplies your own secret; - is standard input.\n"
 #define TEMPLATE_FIELDS \
     "The fields are subject=TEXT, html=@FILE and text=@FILE, each in Handlebars. An empty value resets a field.\n"
+#define LIST_FIELDS \
+    "The fields are title=TEXT, description=TEXT and public=true, which shows it to readers of other lists too.\n" \
+    "The list `all` is the tenant's page: its title names the sender, and it has logo=@FILE, colour=#1a6b54 and\n" \
+    "done_url=URL, where readers go after they have left. An empty value resets a field.\n"
     {"app", "add", "KIND [NAME]", 1, 2,
      TAKES(CLI_DOMAIN, CLI_HOSTNAME, CLI_TLS_CERT, CLI_TLS_KEY, CLI_HTTP_API, CLI_SUBMISSION, CLI_UNSUBSCRIBE,
            CLI_LISTEN, CLI_DATA_DIR, CLI_USER),
@@ -52,7 +56,7 @@
      "name can be used again.\n"
      "Without --mail, the mail bounces.\n"
      "--dry-run counts the mail. A tenant that is also in the configuration keeps its mail and data.\n"
-     "Exit code 4: it still has domains, credentials, webhooks or templates, and --cascade is not given.\n"},
+     "Exit code 4: it still has domains, credentials, webhooks, templates or lists, and --cascade is not given.\n"},
     {"domain", "list", "[PREFIX]", 0, 1, TAKES(OF_TENANT), CLI_CUSTOMERS, cli_cmd_customer_list,
      "list sending domains and their states", NULL},
     {"domain", "show", "SENDING-DOMAIN", 1, 1, TAKES(CLI_WATCH, CLI_TENANT), CLI_CUSTOMERS, cli_cmd_customer_show,
@@ -124,11 +128,22 @@
      "change a stored template", "Queued mail stays as it is.\n" TEMPLATE_FIELDS},
     {"template", "delete", "TEMPLATE", 1, 1, TAKES(WISHES), CLI_CUSTOMERS, cli_cmd_customer_delete,
      "delete a stored template", NULL},
+    {"list", "list", "[PREFIX]", 0, 1, TAKES(OF_TENANT), CLI_CUSTOMERS, cli_cmd_customer_list, "list mailing lists", NULL},
+    {"list", "show", "LIST", 1, 1, NULL, CLI_CUSTOMERS, cli_cmd_customer_show, "show a mailing list",
+     "LIST is TENANT/LABEL. `postrider suppress list --list LABEL` shows who has left it.\n"},
+    {"list", "add", "TENANT/LABEL FIELD=VALUE...", 2, ANY_ARGS, TAKES(WISHES), CLI_CUSTOMERS, cli_cmd_customer_add,
+     "name a mailing list for the reader's page",
+     "The label is what mail has in List-Id or --list; SendGrid's group 7 is asm-7. Mail without a tenant uses `default`.\n"
+     LIST_FIELDS},
+    {"list", "set", "LIST FIELD=VALUE...", 2, ANY_ARGS, TAKES(WISHES), CLI_CUSTOMERS, cli_cmd_customer_set,
+     "change a mailing list", LIST_FIELDS},
+    {"list", "delete", "LIST", 1, 1, TAKES(WISHES), CLI_CUSTOMERS, cli_cmd_customer_delete,
+     "delete a mailing list's name", "Those who have left it stay out.\n"},
     {"apply", NULL, "", 0, 0, TAKES(WISHES, CLI_FILE, CLI_YES, CLI_KEEP, CLI_PRUNE, CLI_TAKE_OVER), CLI_CUSTOMERS,
      cli_cmd_apply, "make tenants and their objects match a file (-f FILE)",
      "The file is YAML or JSON with `set` (a unique name) and `tenants`, each with its fields, "
-     "domains, credentials, webhooks\n"
-     "and templates; - is standard input. The whole file is checked before anything changes. Objects "
+     "domains, credentials, webhooks,\n"
+     "templates and lists; - is standard input. The whole file is checked before anything changes. Objects "
      "that this set created and the\n"
      "file no longer names are deleted, after confirmation or with --yes. --dry-run shows the difference.\n"
      "Exit code 2: errors in the file, 4: it conflicts with the cluster, 7: it stopped midway, so run it again.\n"},

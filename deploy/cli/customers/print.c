@@ -45,7 +45,7 @@ static void add_value(json_t *value, struct pr_buf *out)
 /* A template's bodies are shown by their size. */
 static void add_field(const char *name, json_t *value, struct pr_buf *out)
 {
-    if (json_is_string(value) && (strcmp(name, "text") == 0 || strcmp(name, "html") == 0))
+    if (json_is_string(value) && (strcmp(name, "text") == 0 || strcmp(name, "html") == 0 || strcmp(name, "logo") == 0))
         pr_buf_printf(out, "%zu bytes", json_string_length(value));
     else
         add_value(value, out);
@@ -64,7 +64,8 @@ static void add_row(enum cust_kind kind, const json_t *o, struct cli_table *t)
                                                               {"tenant", "state", "return_path"},
                                                               {"id", "may_send", "may_manage", "class"},
                                                               {"url", "kinds", "paused"},
-                                                              {"subject", "text", "html"}};
+                                                              {"subject", "text", "html"},
+                                                              {"title", "public", "description"}};
     struct pr_buf text = {0};
     cli_customer_title(kind, o, &text);
     cli_table_cell(t, "%s", pr_buf_cstr(&text));
@@ -105,7 +106,8 @@ int cli_customers_print(const struct cli *c, enum cust_kind kind, const json_t *
         {"NAME", "TENANT", "STATE", "RETURN-PATH", "ORIGIN"},
         {"NAME", "ID", "MAY-SEND", "MAY-MANAGE", "CLASS", "ORIGIN"},
         {"NAME", "URL", "KINDS", "PAUSED", "ORIGIN"},
-        {"NAME", "SUBJECT", ">TEXT", ">HTML", "ORIGIN"}};
+        {"NAME", "SUBJECT", ">TEXT", ">HTML", "ORIGIN"},
+        {"NAME", "TITLE", "PUBLIC", "DESCRIPTION", "ORIGIN"}};
     struct pr_buf out = {0};
     struct cli_table t;
     static const char *const of_deleted[] = {"NAME", "ID", "STEP", "MAIL", ">QUEUED", NULL};
@@ -188,7 +190,8 @@ static void add_object(enum cust_kind kind, const json_t *o, struct pr_buf *out)
         "quota_reserve", "intake_rate", "monthly_quota", "queue_messages", "queue_size",  "lifetimes",    "pools",
         "state",         "return_path", "may_send",      "may_manage",     "class",       "classes",      "may_set",
         "protections",   "url",         "kinds",         "paused",         "format",      "batch_events", "public_key",
-        "subject",       "text",        "html",          "applied_by",     "defined_in",  "shadowed_by",  "claim"};
+        "subject",       "text",        "html",          "title",          "description", "public",       "logo",
+        "colour",        "done_url",    "applied_by",    "defined_in",     "shadowed_by", "claim"};
     const json_t *keys = json_object_get(o, "keys");
     pr_buf_printf(out, "%s%s ", out->len > 0 ? "\n" : "", pr_cust_kind_names[kind]);
     cli_customer_title(kind, o, out);

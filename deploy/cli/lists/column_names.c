@@ -53,6 +53,7 @@ enum cli_holds cli_column_holds(struct pr_slice name)
         [CLI_HOLDS_STATUS] = " status code ",
         [CLI_HOLDS_CREATED] = " created createdat ",
         [CLI_HOLDS_TAGS] = " tag tags ",
+        [CLI_HOLDS_GROUP] = " groupid asmgroupid ",
         [CLI_HOLDS_UNSUBSCRIBED] = " unsubtime ",
         [CLI_HOLDS_CLEANED] = " cleantime ",
         [CLI_HOLDS_INACTIVE] = " inactive ",
@@ -83,7 +84,7 @@ enum mail_cause cli_column_cause(struct pr_slice word)
         return MAIL_CAUSE_BOUNCE;
     if (cli_word_in(&s, " complaint complained spamcomplaint spamreport "))
         return MAIL_CAUSE_COMPLAINT;
-    if (cli_word_in(&s, " unsubscribe unsubscribed unsub optout "))
+    if (cli_word_in(&s, " unsubscribe unsubscribed unsub optout groupunsubscribe "))
         return MAIL_CAUSE_UNSUBSCRIBE;
     return cli_word_in(&s, " manual manualsuppression manuallydeactivated ") ? MAIL_CAUSE_MANUAL : MAIL_CAUSE_NR;
 }

@@ -17,6 +17,7 @@ enum cli_holds {
     CLI_HOLDS_STATUS, /* that, or the code of a reply */
     CLI_HOLDS_CREATED,
     CLI_HOLDS_TAGS,
+    CLI_HOLDS_GROUP,        /* the number of one of SendGrid's */
     CLI_HOLDS_UNSUBSCRIBED, /* Mailchimp's two times */
     CLI_HOLDS_CLEANED,
     CLI_HOLDS_INACTIVE, /* whether Postmark stops mail, and who has asked for that */

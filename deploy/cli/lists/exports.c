@@ -86,6 +86,13 @@ struct cli_export_verdict cli_export_judge(const struct pr_slice of[CLI_HOLDS_NR
     }
     if (v.cause == MAIL_CAUSE_NR && dated)
         v = by_name(file);
+    /* An event names the group of its message, also if the reader has left all mail. */
+    bool of_group = of[CLI_HOLDS_TYPE].len == 0 || pr_slice_istarts(of[CLI_HOLDS_TYPE], PR_SLICE_LIT("group_un"));
+    if (of[CLI_HOLDS_GROUP].len > 0 && of_group &&
+        (v.cause == MAIL_CAUSE_UNSUBSCRIBE || (v.cause == MAIL_CAUSE_NR && dated && !v.harmless))) {
+        v.cause = MAIL_CAUSE_UNSUBSCRIBE;
+        v.group = of[CLI_HOLDS_GROUP];
+    }
     if (v.cause != MAIL_CAUSE_NR && v.cause != MAIL_CAUSE_BOUNCE)
         return v;
     enum pr_failure failure = by_reply(of);

@@ -12,6 +12,7 @@ struct cli_export_verdict {
     bool unclear;          /* mail has failed, but the row does not say why */
     bool active;           /* it seems to be a reader who has not left */
     struct pr_slice tags;  /* the recipient has left only these */
+    struct pr_slice group; /* the number of the one group at SendGrid that was left */
 };
 
 /* of: a value for each kind of column, with a NULL pointer if there is no such column. */

@@ -4,6 +4,7 @@
 #include "common/base/scan.h"
 #include "common/json/tree.h"
 #include "common/mail/mime/word_decode.h"
+#include "common/mail/suppression.h"
 #include "ingress/dialects/literals.h"
 
 /* Client libraries send the options that nobody has set as null, as empty, or with "enable": false. */
@@ -176,21 +177,34 @@ static bool add_link(struct ing_literals *l, const json_t *given)
     return !is_on(tracking) || ing_literals_link(l, tag);
 }
 
-/* An unsubscribe group is a list, and each of SendGrid's links leads to our page for it. */
+/* An unsubscribe group is a list. Without one, SendGrid's links leave all mail. */
 static bool add_group(struct ing_literals *l, const json_t *group)
 {
     json_t *request = l->t->request;
-    if (!is_on(group))
-        return true;
-    bool ok = pr_tree_number(group, "group_id") > 0 || ing_dialect_fail(l->t, "asm.group_id must be a positive number");
-    pr_tree_put(request, "list", json_sprintf("asm-%lld", (long long)pr_tree_number(group, "group_id")));
+    json_int_t id = pr_tree_number(group, "group_id");
+    bool ok = !is_on(group) || id > 0 || ing_dialect_fail(l->t, "asm.group_id must be a positive number");
+    if (is_on(group))
+        pr_tree_put(request, "list", json_sprintf(MAIL_GROUP_LIST "%lld", (long long)id));
     for (size_t i = 0; ok && i < ING_ASM_TAG_NR; i++)
         ok = ing_literals_link(l, pr_slice_str(ing_asm_tags[i].key));
     if (json_object_get(request, "template") != NULL) {
         pr_tree_put(ing_dialect_data(request), "unsubscribe", json_string(ing_asm_tags[0].key));
-        pr_tree_put(ing_dialect_data(request), "unsubscribe_preferences", json_string(ing_asm_tags[0].key));
+        pr_tree_put(ing_dialect_data(request), "unsubscribe_preferences", json_string(ing_asm_tags[2].key));
     }
     return ok;
+}
+
+/* A class that the message names wins. */
+static void put_bypass(json_t *request, json_t *settings)
+{
+    const char *key;
+    json_t *value;
+    json_object_foreach (json_object_get(request, "headers"), key, value)
+        if (pr_slice_ieq_str(pr_slice_str(key), "X-Class"))
+            return;
+    json_object_foreach (settings, key, value)
+        if (pr_slice_starts(pr_slice_str(key), PR_SLICE_LIT("bypass_")) && is_on(value))
+            pr_tree_put(request, "class", json_string("transactional"));
 }
 
 static bool personalize(struct ing_translation *t, const json_t *given)
@@ -290,6 +304,7 @@ static bool translate(struct ing_translation *t, const struct ing_call *call)
 {
     json_t *given = ing_dialect_parse(t, "the body", call->body);
     bool ok = given != NULL && admit_all(t, "", given) && put_message(t, given) && personalize(t, given);
+    put_bypass(t->request, json_object_get(given, "mail_settings"));
     json_decref(given);
     return ok;
 }
@@ -321,6 +336,7 @@ static bool read_field(struct ing_translation *t, struct pr_slice name, struct p
                              ing_dialect_text(json_is_array(categories) ? json_array_get(categories, i) : categories));
     (void)json_object_update(ing_dialect_object(t->request, "metadata"), json_object_get(given, "unique_args"));
     copy(t->request, "pool", given, "ip_pool");
+    put_bypass(t->request, json_object_get(given, "filters"));
     json_decref(given);
     return ok;
 }

@@ -93,39 +93,44 @@ void ing_errand_holder(struct worker *w, struct pr_slice secret, struct holder *
         run(w, &h.errand);
 }
 
-/* ---- a template ---- */
+/* ---- a template, or a tenant's lists ---- */
 
-struct template_errand {
+struct object_errand {
     struct errand errand;
+    enum cust_kind kind;
     struct pr_slice name;
     struct cust_ask ask;
     struct pr_arena *arena;
-    struct cust_template *texts;
+    struct cust_object *object;
 };
 
-static void on_template(struct cust_ask *ask)
+static void on_object(struct cust_ask *ask)
 {
-    struct template_errand *t = ask->owner;
+    struct object_errand *o = ask->owner;
     if (ask->state == CUST_FOUND)
-        *t->texts = pr_cust_copy_to(ask->object, pr_arena_alloc(t->arena, pr_cust_size(ask->object)))->as_template;
-    finish(&t->errand);
+        *o->object = *pr_cust_copy_to(ask->object, pr_arena_alloc(o->arena, pr_cust_size(ask->object)));
+    finish(&o->errand);
 }
 
-static void ask_template(struct errand *e)
+static void ask_object(struct errand *e)
 {
-    struct template_errand *t = pr_container_of(e, struct template_errand, errand);
-    t->ask = (struct cust_ask){.answered = on_template, .owner = t};
-    if (pr_customers_ask(e->worker->customers, CUST_TEMPLATE, t->name, &t->ask) != CUST_WAIT)
-        on_template(&t->ask);
+    struct object_errand *o = pr_container_of(e, struct object_errand, errand);
+    o->ask = (struct cust_ask){.answered = on_object, .owner = o};
+    if (pr_customers_ask(e->worker->customers, o->kind, o->name, &o->ask) != CUST_WAIT)
+        on_object(&o->ask);
 }
 
-enum cust_answer ing_errand_template(struct worker *w, struct pr_slice name, struct pr_arena *arena,
-                                     struct cust_template *ret)
+enum cust_answer ing_errand_object(struct worker *w, enum cust_kind kind, struct pr_slice name, struct pr_arena *arena,
+                                   struct cust_object *ret)
 {
-    struct template_errand t = {
-        .errand.begin = ask_template, .name = name, .ask.state = CUST_UNKNOWN, .arena = arena, .texts = ret};
-    run(w, &t.errand);
-    return t.ask.state;
+    struct object_errand o = {.errand.begin = ask_object,
+                              .kind = kind,
+                              .name = name,
+                              .ask.state = CUST_UNKNOWN,
+                              .arena = arena,
+                              .object = ret};
+    run(w, &o.errand);
+    return o.ask.state;
 }
 
 /* ---- a domain ---- */
@@ -279,34 +284,55 @@ void ing_errand_suppressed(struct worker *w, const struct mail_suppress_query *l
 
 /* ---- a note ---- */
 
-struct note_errand {
+struct notes_errand {
     struct errand errand;
-    struct pr_note_item note;
-    struct pr_note_ask ask;
-    struct pr_buf *out;
+    struct errand_note *notes;
+    struct pr_note_ask *asks;
+    size_t n, waiting;
+    struct pr_arena *arena;
 };
 
 static void on_note(struct pr_note_ask *ask)
 {
-    struct note_errand *n = ask->owner;
+    struct notes_errand *n = ask->owner;
+    struct errand_note *note = &n->notes[ask - n->asks];
+    note->answered = ask->state != PR_NOTE_UNKNOWN;
     if (ask->state == PR_NOTE_FOUND)
-        pr_buf_add(n->out, ask->value);
-    finish(&n->errand);
+        note->value = pr_arena_dup(n->arena, ask->value);
+    if (--n->waiting == 0)
+        finish(&n->errand);
 }
 
-static void ask_note(struct errand *e)
+static void ask_notes(struct errand *e)
 {
-    struct note_errand *n = pr_container_of(e, struct note_errand, errand);
-    n->ask = (struct pr_note_ask){.answered = on_note, .owner = n, .fresh = true};
-    if (pr_notes_ask(e->worker->notes, n->note.key, &n->ask) != PR_NOTE_WAIT)
-        on_note(&n->ask);
+    struct notes_errand *n = pr_container_of(e, struct notes_errand, errand);
+    for (size_t i = 0, end = n->n; i < end; i++) { /* the last answer ends the errand */
+        n->asks[i] = (struct pr_note_ask){.answered = on_note, .owner = n, .fresh = true};
+        if (pr_notes_ask(e->worker->notes, n->notes[i].key, &n->asks[i]) != PR_NOTE_WAIT)
+            on_note(&n->asks[i]);
+    }
+}
+
+void ing_errand_ask_notes(struct worker *w, struct errand_note *notes, size_t n, struct pr_arena *arena)
+{
+    struct notes_errand e = {{.begin = ask_notes}, notes, pr_arena_alloc(arena, n * sizeof *e.asks), n, n, arena};
+    if (n > 0)
+        run(w, &e.errand);
 }
 
 void ing_errand_ask_note(struct worker *w, struct pr_slice key, struct pr_buf *out)
 {
-    struct note_errand n = {.errand.begin = ask_note, .note.key = key, .out = out};
-    run(w, &n.errand);
+    struct pr_arena arena = {0};
+    struct errand_note note = {.key = key};
+    ing_errand_ask_notes(w, &note, 1, &arena);
+    pr_buf_add(out, note.value);
+    pr_arena_fini(&arena);
 }
+
+struct note_errand {
+    struct errand errand;
+    struct pr_note_item note;
+};
 
 static void learn_note(struct errand *e)
 {

@@ -11,8 +11,8 @@
 
 void ing_errand_holder(struct worker *w, struct pr_slice secret, struct holder *ret);
 /* The texts are copied into the arena. */
-enum cust_answer ing_errand_template(struct worker *w, struct pr_slice name, struct pr_arena *arena,
-                                     struct cust_template *ret);
+enum cust_answer ing_errand_object(struct worker *w, enum cust_kind kind, struct pr_slice name, struct pr_arena *arena,
+                                   struct cust_object *ret);
 /* Is mail of this tenant with that domain in From signed for a sending domain, or else not accepted? */
 bool ing_errand_is_stored(struct worker *w, struct pr_slice tenant, struct pr_slice author);
 /* The text of a denial is copied to `room`. */
@@ -25,6 +25,11 @@ void ing_errand_suppressed(struct worker *w, const struct mail_suppress_query *l
 void ing_errand_refused(struct worker *w, struct pr_slice events);
 /* The cluster's notes (common/link/notes.h). The first appends nothing if there is none, or nobody answers. */
 void ing_errand_ask_note(struct worker *w, struct pr_slice key, struct pr_buf *out);
+struct errand_note {
+    struct pr_slice key, value; /* the value is in the arena; empty: none */
+    bool answered;
+};
+void ing_errand_ask_notes(struct worker *w, struct errand_note *notes, size_t n, struct pr_arena *arena);
 void ing_errand_learn_note(struct worker *w, struct pr_slice key, struct pr_slice value, uint64_t lifetime_ms);
 
 #endif

@@ -1,5 +1,6 @@
-/* Mailgun's events and suppressions. An ingress has neither, so it asks a scheduler's admin API, with the client's own
- * credential: rights and shares are decided there, and the ingress needs no token of its own. */
+/* The calls of Mailgun and SendGrid about events, groups and suppressions. An ingress has none of these, so it asks a
+ * scheduler's admin API, with the client's own credential: rights and shares are decided there, and the ingress needs
+ * no token of its own. */
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -14,6 +15,7 @@
 #include "common/sys/broker.h"
 #include "common/sys/clock.h"
 #include "ingress/dialects/mailgun/events.h"
+#include "ingress/dialects/sendgrid/calls.h"
 #include "ingress/shell/http/bearer.h"
 #include "ingress/shell/http/inject_internal.h"
 
@@ -24,6 +26,7 @@ struct asking {
     const struct pr_config *config;
     struct pr_http_call call;
     struct http_answer answer;
+    struct pr_http_response *out;
 };
 
 static bool ask_at(struct asking *a, const struct pr_hostport *at)
@@ -93,14 +96,14 @@ static bool ask(struct asking *a, const char *method, struct pr_slice target, st
     a->call.target = target;
     a->call.body = body;
     ask_any(a);
-    if (a->answer.status == 200)
+    if (a->answer.status / 100 == 2)
         return true;
     json_t *refusal = pr_tree_parse(pr_buf_slice(&a->answer.body));
     const char *text = pr_tree_text(json_object_get(refusal, "error"), "message");
     if (text[0] == '\0')
         pr_warn(a->in->shared->log, "dialect_call_failed", PR_U("status", a->answer.status),
                 PR_S("hint",
-                     "for Mailgun's events and suppressions, an ingress must reach admin.scheduler of a scheduler"));
+                     "for calls about events and suppressions, an ingress must reach admin.scheduler of a scheduler"));
     pr_http_error(out, text[0] == '\0' ? 503 : a->answer.status, "refused", "%s",
                   text[0] == '\0' ? "no scheduler answers now" : text);
     out->retry_after_s = out->status == 503 ? RETRY_S : a->answer.retry_after_s;
@@ -169,8 +172,38 @@ static void remove_address(struct asking *a, struct pr_slice list, struct pr_sli
     pr_buf_fini(&body);
 }
 
+static json_t *ask_for_sendgrid(void *data, const char *method, struct pr_slice target, struct pr_slice body)
+{
+    struct asking *a = data;
+    if (!ask(a, method, target, body, a->out))
+        return NULL;
+    json_t *answer = pr_tree_parse(pr_buf_slice(&a->answer.body));
+    return answer != NULL ? answer : json_object();
+}
+
+static void call_sendgrid(struct asking *a, const struct pr_http_request *req, struct pr_slice tenant)
+{
+    struct parameters given = {0};
+    pr_http_params(req, on_parameter, &given);
+    struct ing_sendgrid_call call = {.method = pr_http_method(req),
+                                     .path = pr_slice_from(pr_http_path(req), strlen("/v3/")),
+                                     .body = pr_http_body(req),
+                                     .tenant = tenant,
+                                     .parameters = given.list,
+                                     .n_parameters = given.n,
+                                     .now = pr_clock_now().wall,
+                                     .ask = ask_for_sendgrid,
+                                     .data = a};
+    unsigned status = ing_sendgrid_answer(&call, &a->out->body);
+    if (call.fault != NULL)
+        pr_http_error(a->out, status, "refused", "%s", call.fault);
+    else if (status != 0)
+        a->out->status = status;
+    pr_free(given.list);
+}
+
 void ing_dialect_call(struct inject *in, const struct pr_config *c, const struct pr_http_request *req,
-                      struct pr_http_response *out)
+                      struct pr_slice tenant, struct pr_http_response *out)
 {
     struct pr_buf headers = {0};
     struct pr_slice rest,
@@ -178,11 +211,14 @@ void ing_dialect_call(struct inject *in, const struct pr_config *c, const struct
     pr_buf_printf(&headers, "Authorization: Bearer %.*s\r\n", PR_SLICE_ARG(ing_bearer_secret(req)));
     struct asking a = {.in = in,
                        .config = c,
+                       .out = out,
                        .call = {.headers = pr_buf_slice(&headers),
                                 .deadline_ms = pr_clock_now().mono.ms + PATIENCE_MS,
                                 .connect_ms = CONNECT_MS,
                                 .body_max = ANSWER_MAX}};
-    if (pr_slice_eq_str(name, "events"))
+    if (ing_sendgrid_is_call(pr_http_target(req)))
+        call_sendgrid(&a, req, tenant);
+    else if (pr_slice_eq_str(name, "events"))
         list_events(&a, req, rest, out);
     else
         remove_address(&a, name, rest, out);

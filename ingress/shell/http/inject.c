@@ -5,6 +5,7 @@
 #include "common/base/scan.h"
 #include "common/sys/clock.h"
 #include "common/net/stream.h"
+#include "ingress/dialects/sendgrid/calls.h"
 #include "ingress/shell/http/bearer.h"
 #include "ingress/shell/http/http_door.h"
 #include "ingress/shell/http/inject_answers.h"
@@ -345,7 +346,12 @@ static void on_read(void *data, const struct pr_http_request *req, struct pr_htt
 static bool admit(void *data, const struct pr_http_request *req)
 {
     const struct reading *x = pr_http_reader_data(req);
-    (void)data;
+    if (x == NULL && ing_sendgrid_is_call(pr_http_target(req))) {
+        struct bearer *b = ing_bearer_new(data, req);
+        bool known = b != NULL && (b->holder.access == HOLDER_SENDS || b->holder.access == HOLDER_BARRED);
+        pr_free(b);
+        return known;
+    }
     return x != NULL && x->known && !x->collects && x->out.status == 0;
 }
 
@@ -413,7 +419,7 @@ static void call_with_credential(struct inject *in, const struct policy *p, cons
         pr_http_error(out, 429, "too_many_requests", "%d calls of this credential are under way", CALLS_PER_CREDENTIAL);
         out->retry_after_s = 1;
     } else {
-        ing_dialect_call(in, p->config, req, out);
+        ing_dialect_call(in, p->config, req, b->holder.principal.marks.of[MAIL_MARK_TENANT], out);
         leave(in, pr_buf_slice(&name));
     }
     pr_buf_fini(&name);
@@ -423,7 +429,7 @@ static void call_with_credential(struct inject *in, const struct policy *p, cons
 static void on_call(void *data, const struct pr_http_request *req, struct pr_http_response *out)
 {
     struct policy *p = take_policy(data);
-    if (ing_dialect_is_on(p->config, ING_MAILGUN, out))
+    if (ing_dialect_is_on(p->config, ing_sendgrid_is_call(pr_http_target(req)) ? ING_SENDGRID : ING_MAILGUN, out))
         call_with_credential(data, p, req, out);
     ing_policy_unref(p);
 }
@@ -444,6 +450,12 @@ static const struct pr_http_route routes[] = {
     {"POST", messages_path, on_messages},
     {"GET", "/api/v1/openapi.json", on_openapi},
     ING_DIALECTS(SEND_PATHS)
+    {"GET", "/v3/asm/**", on_call},
+    {"POST", "/v3/asm/**", on_call},
+    {"PATCH", "/v3/asm/**", on_call},
+    {"DELETE", "/v3/asm/**", on_call},
+    {"GET", "/v3/suppression/**", on_call},
+    {"DELETE", "/v3/suppression/**", on_call},
     {"GET", "/v3/*/events", on_call},
     {"GET", "/v3/*/events/*", on_call},
     {"DELETE", "/v3/*/bounces/*", on_call},

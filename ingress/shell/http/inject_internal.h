@@ -181,7 +181,7 @@ void ing_dialect_shape_error(const struct pr_http_request *req, struct pr_http_r
 /* As ing_inject_handle. */
 void ing_dialect_send(struct delivery *d, const struct pr_http_request *req, struct pr_slice body, pr_mono until, struct pr_http_response *out);
 /* dialect_calls.c: for a request with a valid credential. */
-void ing_dialect_call(struct inject *in, const struct pr_config *c, const struct pr_http_request *req, struct pr_http_response *out);
+void ing_dialect_call(struct inject *in, const struct pr_config *c, const struct pr_http_request *req, struct pr_slice tenant, struct pr_http_response *out);
 
 /* inject_results.c */
 bool ing_inject_may_retry(const struct injection *one);

@@ -184,7 +184,7 @@ void ing_injection_named(struct injection *in)
     const struct stage_origin origin = {.policy = w->policy, .lookups = in->names.lookups, .listener = "http", .holder = in->holder,
                                         .content_filter = in->names.lookups->content_filter, .checks = w->policy->checks.rules,
                                         .client = in->envelope.client_address, .submitted = true, .utf8 = in->envelope.smtputf8,
-                                        .composed = in->composed};
+                                        .composed = in->composed, .list_senders = w->shared->list_senders};
     if (ing_stages_open(in->upload, &origin) && judge(in)) {
         feed(in);
     } else {

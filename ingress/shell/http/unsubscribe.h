@@ -1,7 +1,6 @@
-/* unsubscribe.h - the listener that answers unsubscribe links (RFC 8058).
+/* unsubscribe.h - the listener for unsubscribe links and the webhooks of relays (ingress/shell/readers).
  *
- * Each connection has a thread of the HTTP library. It checks the token, gives the event to a worker, and waits until every shard has
- * committed it. Owns: its server. Thread: call start, reload and stop from the node's thread. */
+ * Each connection has a thread of the HTTP library. Owns: its server. Thread: call start, reload and stop from the node's thread. */
 #ifndef PR_INGRESS_SHELL_UNSUBSCRIBE_H
 #define PR_INGRESS_SHELL_UNSUBSCRIBE_H
 

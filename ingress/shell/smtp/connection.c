@@ -203,6 +203,7 @@ static enum ing_spool_status do_open(void *data, uint64_t size_bytes, struct pr_
     const struct stage_origin origin = {.policy = c->policy, .lookups = c->lookups, .listener = c->listener->conf->name,
                                         .proxy_filter = c->listener->proxy_filter, .client = pr_slice_str(c->client.addr_text),
                                         .content_filter = c->listener->content_filter, .checks = c->listener->checks.rules,
+                                        .list_senders = c->worker->shared->list_senders,
                                         .holder = ing_session_credential(c->session), .permitted = c->checks.context.found.permitted,
                                         .submitted = ing_session_submits(c->session), .utf8 = ing_session_utf8(c->session),
                                         .filtered = c->listener->conf->filtered && !is_new, .imported = import != NULL, .own_report = own_report,

@@ -94,10 +94,13 @@ static struct pr_slice lowered(struct pr_slice s, struct pr_arena *arena)
     return s.len == 0 ? s : pr_slice(pr_arena_lower(arena, s), s.len);
 }
 
-static bool is_for_tags(struct pr_slice link)
+static unsigned scope_of(struct pr_slice link)
 {
-    return pr_slice_find_slice(link, PR_SLICE_LIT(MAIL_TAG_QUERY ">")) != SIZE_MAX ||
-           pr_slice_find_slice(link, PR_SLICE_LIT(MAIL_TAG_PLACEHOLDER)) != SIZE_MAX;
+    if (pr_slice_find_slice(link, PR_SLICE_LIT(MAIL_ALL_QUERY ">")) != SIZE_MAX)
+        return MAIL_LINK_FOR_ALL;
+    bool for_tags = pr_slice_find_slice(link, PR_SLICE_LIT(MAIL_TAG_QUERY ">")) != SIZE_MAX ||
+                    pr_slice_find_slice(link, PR_SLICE_LIT(MAIL_TAG_PLACEHOLDER)) != SIZE_MAX;
+    return for_tags ? MAIL_LINK_FOR_TAGS : 0;
 }
 
 static bool passes_as_individual(const struct mail_envelope *e)
@@ -141,7 +144,7 @@ static void describe_events(struct upload *u, struct pr_slice last, struct mail_
         return;
     e->protections |= facts.protections;
     if (in_body && pr_slice_find_slice(facts.unsubscribe, e->placeholder) != SIZE_MAX) /* only the body gets the link */
-        e->protections |= MAIL_PROTECT_LINK | (is_for_tags(facts.unsubscribe) ? MAIL_LINK_FOR_TAGS : 0);
+        e->protections |= MAIL_PROTECT_LINK | scope_of(facts.unsubscribe);
     bool keeps_own = facts.unsubscribe_taken && (e->protections & MAIL_PROTECT_LINK) == 0;
     e->verp = !pr_mail_is_bounce(e) && pr_config_wants_verp(c, e->tenant, e->class_);
     e->unsubscribe = !keeps_own && (in_body || gets_link_by_class(c, e));

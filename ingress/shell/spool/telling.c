@@ -7,6 +7,7 @@
 struct telling {
     struct spool *spool;
     struct pr_list parts; /* those without an answer */
+    uint64_t name;
     enum ing_spool_status status;
     void (*done)(void *data, enum ing_spool_status status);
     void *data;
@@ -40,6 +41,18 @@ static void on_committed(void *owner, enum ing_spool_status status, struct pr_sl
         t->done(t->data, t->status);
 }
 
+void ing_telling_name(struct telling *t, uint64_t name) { t->name = name; }
+
+static void name_part(struct telling *t, struct upload *u)
+{
+    const uint64_t words[] = {pr_hash_u64(t->name), t->name};
+    struct wire_token token;
+    memcpy(token.bytes, words, sizeof token.bytes);
+    t->name++;
+    if (ing_upload_bind(u, &token, 0, WIRE_KEY_BRIEF))
+        u->item.keyed = false; /* the token does not choose the shard */
+}
+
 bool ing_telling_add(struct telling *t, uint32_t shard, const struct mail_heard *h)
 {
     static const struct spool_owner ops = {.committed = on_committed};
@@ -59,6 +72,8 @@ bool ing_telling_add(struct telling *t, uint32_t shard, const struct mail_heard 
     pr_list_push_back(&t->parts, &p->link);
     p->upload = ing_upload_open(t->spool, p, 0);
     ing_upload_own(p->upload, &ops);
+    if (t->name != 0)
+        name_part(t, p->upload);
     pr_mail_heard_encode(h, &p->upload->meta.bytes);
     ing_upload_tell(p->upload, shard);
     return true;

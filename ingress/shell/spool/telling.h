@@ -12,6 +12,8 @@ struct telling;
 
 /* status: OK if every shard has committed its part; otherwise some may have. The callback may free the telling. */
 struct telling *ing_telling_new(struct spool *sp, void (*done)(void *data, enum ing_spool_status status), void *data);
+/* What is added from now on is the same as with that name before, if that was within ten minutes. 0: it is new. */
+void ing_telling_name(struct telling *t, uint64_t name);
 /* Borrows h until return. False: the queue has no such shard, as far as the spool knows. */
 PR_MUST_USE bool ing_telling_add(struct telling *t, uint32_t shard, const struct mail_heard *h);
 /* For an unsubscribe. `shard` logs the event, and shard 0 lists the address and answers when the leaders of all shards have confirmed that.

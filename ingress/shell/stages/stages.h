@@ -7,7 +7,12 @@
 struct principal;
 struct upload;
 
+/* Who sends much mail with a List-Unsubscribe of his own, for all workers. Thread: any. */
+struct list_senders *ing_list_senders_new(uint64_t seed);
+void ing_list_senders_free(struct list_senders *s);
+
 struct stage_origin {
+    struct list_senders *list_senders;
     const struct policy *policy;
     struct lookups *lookups;
     const char *listener;

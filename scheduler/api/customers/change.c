@@ -6,6 +6,7 @@
 #include "common/customers/plan.h"
 #include "common/http/workers.h"
 #include "common/sys/clock.h"
+#include "common/wire/version.h"
 #include "scheduler/api/audit/request.h"
 #include "scheduler/api/customers/life.h"
 #include "scheduler/api/customers/ownership.h"
@@ -104,6 +105,9 @@ static bool plan(struct change *x)
     if (x->q.kind == CUST_TENANT && x->q.method != REQUEST_PATCH &&
         !sched_tenant_await_name(&x->call, x->q.items->named.name, x->q.dry_run, x->began, &x->q.fault))
         return false;
+    if ((x->q.kind == CUST_LIST || x->q.has_list[CUST_LIST]) && !sched_node_may_use(x->call.node, WIRE_LEVEL_0_7))
+        return sched_customer_refuse(&x->q.fault, CUSTOMER_BLAME(409, "not_upgraded"),
+                                     "lists can be stored once all schedulers are upgraded and none has rollback_to");
     int rc = look_up_all(x);
     return rc == 0 ? sched_request_plan(&x->q) : sched_customer_fail(rc, &x->q.fault);
 }
@@ -234,7 +238,7 @@ static void answer(struct change *x, struct pr_http_response *out)
     pr_json(&out->body, J_OPEN_OBJECT(NULL));
     write_item(x, 0, &out->body);
     for (size_t kind = CUST_DOMAIN, i = 1; kind < CUST_KIND_NR; kind++) {
-        if (q->kind != CUST_TENANT || !(q->has_list[kind] || (q->method == REQUEST_POST && kind != CUST_TEMPLATE)))
+        if (q->kind != CUST_TENANT || !(q->has_list[kind] || (q->method == REQUEST_POST && kind < CUST_TEMPLATE)))
             continue;
         pr_json(&out->body, J_OPEN_ARRAY(sched_customer_plurals[kind]));
         for (; i < q->n && q->items[i].named.kind == kind; i++) {

@@ -60,7 +60,7 @@ static bool read_request(struct deletion *d, const struct pr_http_request *req)
 
 static int collect(struct deletion *d)
 {
-    static const enum cust_kind order[] = {CUST_CREDENTIAL, CUST_WEBHOOK, CUST_TEMPLATE, CUST_DOMAIN};
+    static const enum cust_kind order[] = {CUST_CREDENTIAL, CUST_WEBHOOK, CUST_TEMPLATE, CUST_LIST, CUST_DOMAIN};
     struct cust_page pages[PR_ARRAY_LEN(order)] = {{.n = 0}};
     size_t n = 1;
     for (size_t i = 0; d->call.kind == CUST_TENANT && !d->moves && i < PR_ARRAY_LEN(order); i++) {

@@ -3,6 +3,8 @@
 #include <stdio.h>
 
 #include "common/base/assert.h"
+#include "common/base/base64.h"
+#include "common/base/hex.h"
 #include "common/base/json.h"
 #include "common/base/scan.h"
 #include "common/conf/consumers.h"
@@ -21,6 +23,9 @@ enum {
     HOUR_MS = 3600000,
     CONNECTIONS_MAX = 10000,
     SUBJECT_MAX = 10000,
+    TITLE_MAX = 100,
+    DESCRIPTION_MAX = 250,
+    DONE_URL_MAX = 2000,
     SECRET_MIN = 16,
     SECRET_MAX = 1024,
     BATCH_EVENTS_MAX = 1000
@@ -592,6 +597,101 @@ static void write_html(const struct cust_object *o, const char *key, struct pr_b
     pr_json(out, J_OR_NULL(o->as_template.html.len > 0, J_SLICE(key, o->as_template.html)));
 }
 
+/* ---- lists ---- */
+
+static bool read_line(const struct given *g, size_t most, struct pr_slice *ret)
+{
+    return sched_field_text(g->r, g->value, g->field, ret) &&
+           ((ret->len <= most && pr_no_controls(*ret)) || BAD(g, "it must be one line of at most %zu bytes", most));
+}
+
+static bool read_title(const struct given *g, struct cust_object *o)
+{
+    return read_line(g, TITLE_MAX, &o->as_list.title);
+}
+
+static bool read_description(const struct given *g, struct cust_object *o)
+{
+    return read_line(g, DESCRIPTION_MAX, &o->as_list.description);
+}
+
+static bool read_public(const struct given *g, struct cust_object *o)
+{
+    return sched_field_flag(g->r, g->value, g->field, false, &o->as_list.is_public);
+}
+
+static bool read_logo(const struct given *g, struct cust_object *o)
+{
+    static const char *const types[] = {"data:image/png;base64", "data:image/jpeg;base64", "data:image/gif;base64",
+                                        "data:image/webp;base64", "data:image/svg+xml;base64"};
+    struct pr_slice digits;
+    if (!sched_field_text(g->r, g->value, g->field, &o->as_list.logo))
+        return false;
+    struct pr_slice type = pr_slice_cut(o->as_list.logo, ',', &digits);
+    if (digits.len / 4 * 3 > CUST_LOGO_MAX + 2)
+        return BAD(g, "the picture may have %d KiB", CUST_LOGO_MAX >> 10);
+    return g->value == NULL || (PR_IS_ONE_OF(type, types) && digits.len > 0 && pr_base64_valid(digits)) ||
+           BAD(g, "the page loads nothing from elsewhere: give a PNG, JPEG, GIF, WebP or SVG as "
+                  "data:image/png;base64,...");
+}
+
+static bool read_colour(const struct given *g, struct cust_object *o)
+{
+    struct pr_slice *colour = &o->as_list.colour;
+    unsigned char rgb[3];
+    if (!sched_field_text(g->r, g->value, g->field, colour))
+        return false;
+    return g->value == NULL ||
+           (colour->len == 1 + 2 * sizeof rgb && colour->ptr[0] == '#' &&
+            pr_hex_read(pr_slice_from(*colour, 1), sizeof rgb, rgb)) ||
+           BAD(g, "it must be like #1a6b54");
+}
+
+static bool read_done_url(const struct given *g, struct cust_object *o)
+{
+    struct pr_slice *url = &o->as_list.done_url;
+    if (!read_line(g, DONE_URL_MAX, url))
+        return false;
+    bool is_web = pr_slice_starts(*url, PR_SLICE_LIT("https://")) || pr_slice_starts(*url, PR_SLICE_LIT("http://"));
+    return g->value == NULL || (is_web && url->len > strlen("https://") && pr_slice_find(*url, ' ') == SIZE_MAX) ||
+           BAD(g, "it must be like https://example.com/goodbye");
+}
+
+static void write_line(struct pr_slice text, const char *key, struct pr_buf *out)
+{
+    pr_json(out, J_OR_NULL(text.len > 0, J_SLICE(key, text)));
+}
+
+static void write_title(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    write_line(o->as_list.title, key, out);
+}
+
+static void write_description(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    write_line(o->as_list.description, key, out);
+}
+
+static void write_logo(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    write_line(o->as_list.logo, key, out);
+}
+
+static void write_colour(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    write_line(o->as_list.colour, key, out);
+}
+
+static void write_done_url(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    write_line(o->as_list.done_url, key, out);
+}
+
+static void write_public(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    pr_json(out, J_BOOL(key, o->as_list.is_public));
+}
+
 /* ---- all ---- */
 
 static const struct field {
@@ -628,6 +728,12 @@ static const struct field {
     {CUST_TEMPLATE, "subject", read_subject, write_subject},
     {CUST_TEMPLATE, "text", read_text, write_text},
     {CUST_TEMPLATE, "html", read_html, write_html},
+    {CUST_LIST, "title", read_title, write_title},
+    {CUST_LIST, "description", read_description, write_description},
+    {CUST_LIST, "public", read_public, write_public},
+    {CUST_LIST, "logo", read_logo, write_logo},
+    {CUST_LIST, "colour", read_colour, write_colour},
+    {CUST_LIST, "done_url", read_done_url, write_done_url},
 };
 
 void sched_fields_names(enum cust_kind kind, bool whole, struct pr_buf *out)

@@ -7,7 +7,8 @@
 
 enum { WORD_MAX = 64, DOMAIN_TEXT_MAX = 1024 };
 
-const char *const sched_customer_plurals[CUST_KIND_NR] = {"tenants", "domains", "credentials", "webhooks", "templates"};
+const char *const sched_customer_plurals[CUST_KIND_NR] = {"tenants",  "domains",   "credentials",
+                                                          "webhooks", "templates", "lists"};
 
 const char *sched_customer_word_problem(struct pr_slice text)
 {
@@ -70,7 +71,7 @@ const char *sched_customer_name_parse(enum cust_kind kind, struct pr_slice text,
 
 struct pr_slice sched_customer_label(const struct cust_object *o)
 {
-    if (o->kind == CUST_WEBHOOK || o->kind == CUST_TEMPLATE)
+    if (cust_has_label(o->kind) && o->kind != CUST_CREDENTIAL)
         return pr_slice_from(o->name, pr_slice_find(o->name, '/') + 1);
     return o->kind == CUST_CREDENTIAL ? o->as_credential.label : PR_SLICE_LIT("");
 }

@@ -8,7 +8,8 @@
 #include "common/customers/objects.h"
 
 #define CUSTOMER_LABEL_DEFAULT "default"
-/* The tenant of all mail that names none. It can have only templates: a credential would open that mail to a customer.
+/* The tenant of all mail that names none. It can have only templates and lists: a credential would open that mail to a
+ * customer.
  */
 #define RESERVED_TENANT "default"
 

@@ -4,8 +4,8 @@
  *   2. the caller looks the objects up, and fills in what is marked as found
  *   3. sched_request_plan    decides what happens to each; after a lost race, 2 and 3 are repeated
  *
- * A POST or PUT of a tenant may carry its domains, credentials, webhooks and templates. Objects that it does not name
- * stay.
+ * A POST or PUT of a tenant may carry its domains, credentials, webhooks, templates and lists. Objects that it does not
+ * name stay.
  *
  * Owns: the JSON and its arena. Thread: one at a time. Errors: false, with `fault`. */
 #ifndef PR_SCHEDULER_API_CUSTOMERS_REQUEST_H
@@ -16,6 +16,7 @@
 #include "scheduler/api/customers/names.h"
 
 enum { REQUEST_LIST_MAX = 100, TENANT_DOMAINS_MAX = 10000, TENANT_CREDENTIALS_MAX = 1000, TENANT_TEMPLATES_MAX = 300 };
+enum { TENANT_LISTS_MAX = 200 };
 /* The most objects of each kind that a tenant may have. */
 extern const size_t sched_customer_most[CUST_KIND_NR];
 

@@ -10,8 +10,8 @@
 #define CONFLICT(q, item, code, field, ...)                                                                            \
     sched_customer_refuse(&(q)->fault, (struct customer_blame){409, (code), (item)->at, (field)}, __VA_ARGS__)
 
-const size_t sched_customer_most[CUST_KIND_NR] = {1, TENANT_DOMAINS_MAX, TENANT_CREDENTIALS_MAX, WEBHOOKS_OF_TENANT_MAX,
-                                                  TENANT_TEMPLATES_MAX};
+const size_t sched_customer_most[CUST_KIND_NR] = {
+    1, TENANT_DOMAINS_MAX, TENANT_CREDENTIALS_MAX, WEBHOOKS_OF_TENANT_MAX, TENANT_TEMPLATES_MAX, TENANT_LISTS_MAX};
 
 bool sched_request_revision_holds(uint64_t revision, const struct cust_object *stored, struct customer_fault *fault)
 {
@@ -71,7 +71,7 @@ static bool refuse_existing(struct customer_request *q, const struct request_ite
     return CONFLICT(q, item, "exists", name_field(item),
                     "%s %s already exists. If an earlier attempt got no response, repeat it as PUT /api/v2/%s/%s%s",
                     pr_cust_kind_names[kind], title, sched_customer_plurals[kind], title,
-                    kind == CUST_DOMAIN || kind == CUST_TEMPLATE
+                    kind == CUST_DOMAIN || kind == CUST_TEMPLATE || kind == CUST_LIST
                         ? ""
                         : ", with \"new_secret\": true for each secret that you lack");
 }
@@ -145,6 +145,22 @@ static bool plan_template(struct customer_request *q, const struct request_item 
            sched_customer_refuse(&q->fault, CUSTOMER_BAD(item->at, "html"), "a template needs html, text or both");
 }
 
+static bool plan_list(struct customer_request *q, const struct request_item *item)
+{
+    const struct cust_list *l = &item->after.as_list;
+    struct pr_slice label = sched_customer_label(&item->after);
+    bool is_all = pr_slice_eq_str(label, CUST_ALL_LISTS);
+    if (!pr_slice_eq_str(label, pr_arena_lower(&q->arena, label)))
+        return sched_customer_refuse(&q->fault, CUSTOMER_BAD(item->at, "label"),
+                                     "write it in lower case: mail may name the list in any case");
+    if (!is_all && l->logo.len + l->colour.len + l->done_url.len > 0)
+        return sched_customer_refuse(&q->fault, CUSTOMER_BAD(item->at, "label"),
+                                     "logo, colour and done_url belong to the list " CUST_ALL_LISTS);
+    return is_all || pr_slice_strip(l->title).len > 0 ||
+           sched_customer_refuse(&q->fault, CUSTOMER_BAD(item->at, "title"),
+                                 "a list needs a name that readers understand");
+}
+
 static bool fill(struct customer_request *q, struct request_item *item)
 {
     const struct field_reader r = {q->config, &q->arena, item->at, &q->fault};
@@ -211,6 +227,8 @@ static bool plan_item(struct customer_request *q, struct request_item *item)
     if (item->named.kind == CUST_DOMAIN && !plan_domain(q, item))
         return false;
     if (item->named.kind == CUST_TEMPLATE && !plan_template(q, item))
+        return false;
+    if (item->named.kind == CUST_LIST && !plan_list(q, item))
         return false;
     if (item->named.kind == CUST_WEBHOOK && !item->stored && !pr_config_events_on(q->config))
         return CONFLICT(q, item, "no_event_log", NULL,

@@ -51,8 +51,8 @@ static void known_members(const struct customer_request *q, const struct request
     sched_fields_names(kind, q->method != REQUEST_PATCH, out);
     if (kind == CUST_CREDENTIAL || kind == CUST_WEBHOOK)
         pr_buf_str(out, "new_secret ");
-    else if (kind != CUST_TEMPLATE && q->method != REQUEST_PATCH)
-        pr_buf_str(out, kind == CUST_TENANT ? "domains credentials webhooks templates "
+    else if (!cust_has_label(kind) && q->method != REQUEST_PATCH)
+        pr_buf_str(out, kind == CUST_TENANT ? "domains credentials webhooks templates lists "
                                             : "return_path selector private_key ");
     if (top && q->method != REQUEST_POST)
         pr_buf_str(out, q->method == REQUEST_PUT ? "revision take_over " : "revision ");
@@ -67,7 +67,7 @@ static bool is_shown(const struct customer_request *q, const struct request_item
 {
     return q->method == REQUEST_PUT && item == q->items &&
            (pr_has_word(PR_SLICE_LIT(SHOWN), pr_slice_str(key)) ||
-            ((q->kind == CUST_WEBHOOK || q->kind == CUST_TEMPLATE) && strcmp(key, "name") == 0));
+            (cust_has_label(q->kind) && q->kind != CUST_CREDENTIAL && strcmp(key, "name") == 0));
 }
 
 static bool check_members(struct customer_request *q, const struct request_item *item, json_t *object)
@@ -274,11 +274,11 @@ bool sched_request_read(struct customer_request *q, struct pr_slice body)
         return false;
     if (q->caller.len > 0 && !pr_slice_eq(top->named.tenant, q->caller))
         return sched_customer_refuse(&q->fault, CUSTOMER_BLAME(404, "not_found"), "there is no such tenant");
-    if (q->kind != CUST_TEMPLATE && pr_slice_eq_str(top->named.tenant, RESERVED_TENANT))
+    if (q->kind != CUST_TEMPLATE && q->kind != CUST_LIST && pr_slice_eq_str(top->named.tenant, RESERVED_TENANT))
         return BAD(q, top, q->kind == CUST_TENANT ? "name" : "tenant",
                    RESERVED_TENANT " is the tenant of all mail that names none: choose another name");
     return read_list(q, CUST_DOMAIN) && read_list(q, CUST_CREDENTIAL) && read_list(q, CUST_WEBHOOK) &&
-           read_list(q, CUST_TEMPLATE);
+           read_list(q, CUST_TEMPLATE) && read_list(q, CUST_LIST);
 }
 
 void sched_request_fini(struct customer_request *q)

@@ -50,6 +50,7 @@
 #define CLAIMANT TEXT("tenant", "This tenant's domain or claim; by default the holder's")
 #define CREDENTIAL PATH("credential", "ID, or TENANT/LABEL")
 #define WEBHOOK TENANT, PATH("label", "Label of the webhook")
+#define MAILING_LIST TENANT, PATH("label", "Label of the list")
 #define TEMPLATE TENANT, PATH("label", "Label of the template")
 #endif
 
@@ -246,7 +247,7 @@ OP("listTenants", "GET", "tenants", sched_api_customers_list, VIEWER, ANY,
           TEXT("state", "`deleted` lists those whose data is still being removed",
                .words = "active suspended deleted")))
 OP("createTenant", "POST", "tenants", sched_api_customers_change, ADMIN, ANY,
-   "Create a tenant with its domains, credentials, webhooks and templates, atomically",
+   "Create a tenant with its domains, credentials, webhooks, templates and lists, atomically",
    .takes = "TenantCreation", .gives = "200=Plan 201=Tenant")
 OP("getTenant", "GET", "tenants/*", sched_api_customers_get, VIEWER, ANY, "Show a tenant", .tenants = true,
    .gives = "Tenant", PARAMS(TENANT))
@@ -258,7 +259,7 @@ OP("updateTenant", "PATCH", "tenants/*", sched_api_customers_change, OPERATOR, A
    .takes = "TenantUpdate", .gives = "Tenant|Plan", PARAMS(TENANT, IF_MATCH))
 OP("deleteTenant", "DELETE", "tenants/*", sched_api_customers_delete, ADMIN, ANY,
    "Delete a tenant, and remove its data in the background", .gives = "200=Plan 204=",
-   PARAMS(TENANT, BOOLEAN("cascade", "Also delete its domains, credentials, webhooks and templates; otherwise 409"),
+   PARAMS(TENANT, BOOLEAN("cascade", "Also delete its domains, credentials, webhooks, templates and lists; otherwise 409"),
           TEXT("mail",
                "What happens to its queued mail; by default `bounce`. Without it, version 1 answers 204", .words = "delete bounce deliver"), DELETION))
 OP("listDomains", "GET", "domains", sched_api_customers_list, VIEWER, ANY, "List sending domains", .tenants = true,
@@ -329,6 +330,19 @@ OP("updateTemplate", "PATCH", "templates/**", sched_api_customers_change, OPERAT
    .self_service = true, .takes = "TemplateUpdate", .gives = "Template|Plan", PARAMS(TEMPLATE, IF_MATCH))
 OP("deleteTemplate", "DELETE", "templates/**", sched_api_customers_delete, OPERATOR, ANY, "Delete a template",
    .self_service = true, .gives = "200=Plan 204=", PARAMS(TEMPLATE, DELETION))
+OP("listLists", "GET", "lists", sched_api_customers_list, VIEWER, ANY, "List mailing lists", .tenants = true,
+   .gives = "Lists", OF_CUSTOMERS)
+OP("createList", "POST", "lists", sched_api_customers_change, OPERATOR, ANY, "Name a mailing list for its readers",
+   .tenants = true, .takes = "ListCreation", .gives = "200=Plan 201=List")
+OP("getList", "GET", "lists/**", sched_api_customers_get, VIEWER, ANY, "Show a mailing list", .tenants = true,
+   .gives = "List", PARAMS(MAILING_LIST))
+OP("replaceList", "PUT", "lists/**", sched_api_customers_change, OPERATOR, ANY, "Create or replace a mailing list",
+   .tenants = true, .takes = "ListReplacement", .gives = "200=List|Plan 201=List", PARAMS(MAILING_LIST, IF_MATCH))
+OP("updateList", "PATCH", "lists/**", sched_api_customers_change, OPERATOR, ANY, "Change fields of a mailing list",
+   .tenants = true, .takes = "ListUpdate", .gives = "List|Plan", PARAMS(MAILING_LIST, IF_MATCH))
+OP("deleteList", "DELETE", "lists/**", sched_api_customers_delete, OPERATOR, ANY,
+   "Delete a mailing list's name; its unsubscribes stay", .tenants = true, .gives = "200=Plan 204=",
+   PARAMS(MAILING_LIST, DELETION))
 
 /* ---- the cluster ---- */
 OP("getCluster", "GET", "cluster", sched_api_cluster, VIEWER, NODES,

@@ -5,6 +5,7 @@
 #include "common/mail/evidence.h"
 #include "common/mail/mentions.h"
 #include "common/mail/mime/signers.h"
+#include "common/mail/suppression.h"
 #include "common/net/problems.h"
 #include "scheduler/shard/cluster/shard_life.h"
 #include "scheduler/shard/limits/shard_notices.h"
@@ -14,6 +15,7 @@
 #include "scheduler/shard/reports/shard_confirm.h"
 #include "scheduler/shard/reports/shard_dsn.h"
 #include "scheduler/shard/reports/shard_suppress.h"
+#include "scheduler/shard/reports/shard_undo.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/shard_parts.h"
@@ -192,6 +194,11 @@ static int propose_heard(struct shard *s, const struct cmd_token *token, struct 
         return PR_EAGAIN;
     while (items.len > 0 && pr_mail_heard_next(&items, &h) == 0) {
         struct filling f = {.h = &h, .arena = &s->turn};
+        if (pr_mail_heard_is_undo(&h)) {
+            sched_shard_undo_unsubscribe(s, &h, &prepared);
+            w->unsubscribes = true;
+            h = (struct mail_heard){.kind = MAIL_EVENT_REPLIED, .quiet = true};
+        }
         if (h.look_up || (h.former_shard != 0 && h.kind == MAIL_EVENT_BOUNCED_LATER))
             look_up(s, &f);
         else if (h.kind == MAIL_EVENT_UNSUBSCRIBED && h.msg_id != 0 && h.former_shard == 0 && !h.quiet) /* the link has the other facts */

@@ -64,23 +64,25 @@ struct customer_key pr_customer_key_commit(uint64_t number)
     return k;
 }
 
-/* Without templates the row has the form that releases before 0.6.0 read. */
+/* Counts of 0 at the end are left out, so a release reads the row until a kind is used that it lacks. */
 void pr_customer_totals_encode(const struct customer_totals *t, struct pr_buf *out)
 {
     pr_buf_clear(out);
     pr_buf_le64(out, t->shown.revision);
     pr_buf_le64(out, t->commits);
-    for (size_t i = 0; i < CUST_KIND_NR; i++)
-        if (i != CUST_TEMPLATE || t->shown.count[i] > 0)
-            pr_buf_le64(out, t->shown.count[i]);
+    size_t n = CUST_KIND_NR;
+    while (n > CUST_TEMPLATE && t->shown.count[n - 1] == 0)
+        n--;
+    for (size_t i = 0; i < n; i++)
+        pr_buf_le64(out, t->shown.count[i]);
 }
 
 int pr_customer_totals_decode(struct pr_slice in, struct customer_totals *ret)
 {
     bool ok = pr_get_le64(&in, &ret->shown.revision) == 0 && pr_get_le64(&in, &ret->commits) == 0;
-    ret->shown.count[CUST_TEMPLATE] = 0;
+    memset(ret->shown.count, 0, sizeof ret->shown.count);
     for (size_t i = 0; ok && i < CUST_KIND_NR; i++)
-        ok = (i == CUST_TEMPLATE && in.len == 0) || pr_get_le64(&in, &ret->shown.count[i]) == 0;
+        ok = (i >= CUST_TEMPLATE && in.len == 0) || pr_get_le64(&in, &ret->shown.count[i]) == 0;
     return ok && in.len == 0 ? 0 : PR_ECORRUPT;
 }
 

@@ -8,6 +8,7 @@ A baseline is one of:
   second                a second of one processor
 
 A row has a server of its own, unless on() gives it a stage."""
+
 from functools import partial
 
 from . import KB, MB
@@ -117,6 +118,7 @@ EVENTS = [
     Row("webhook", partial(events.webhook, form="postrider"), SHORT_LETTER, "message", "http-kept"),
     Row("webhook-mailgun", partial(events.webhook, form="mailgun"), SHORT_LETTER, "message", "http-kept"),
     Row("unsubscribe", events.unsubscribes, CLICKS, "click", "smtp-kept:usual"),
+    Row("readers-page", partial(events.unsubscribes, button=b"leave=-all"), CLICKS, "click", "unsubscribe"),
     *on(Stage(each_size=True), Row("late-bounce", events.late_bounces, BOUNCES, "bounce", "inbound:usual")),
 ]
 

@@ -1,6 +1,7 @@
 """An opt-out stops list mail, all of it, and only that. The operator's own applications share one list."""
 
 import contextlib
+import json
 import os
 import random
 from pathlib import Path
@@ -27,9 +28,10 @@ CREDENTIALS = {
     "unprotected": {"protections": []},
     "protected": {"classes": FULL["classes"]},
 }
+OWN_LINK = {"List-Unsubscribe": "<https://shop.example/leave>"}
 SIGNS = [
     {"List-Id": "<news.shop.example>"},
-    {"list-unsubscribe": "<https://shop.example/leave>"},
+    {**OWN_LINK, "list-unsubscribe-post": "List-Unsubscribe=One-Click"},
     {"List-Help": "<mailto:help@shop.example>"},
     {"Precedence": "Bulk"},
     {"Precedence": "list"},
@@ -144,6 +146,75 @@ def test_every_way_in_follows_one_rule(site, fresh):
         send(site, way, key, to, header, link)
     site.box.queue_empty()
     assert [case for to, case in cases.items() if len(site.box.sink.all(to)) != case[-1]] == [], f"seed {seed}"
+
+
+WAYS = ["smtp", "raw", "json", "mailgun", "sendgrid"]
+
+
+def send_many(site, way, people, fields, sender=SENDER):
+    site.secret = site.keys["codes"]
+    api, text = Api(site.port, site.secret), content(fields).replace(SENDER.encode(), sender.encode())
+    if way == "smtp":
+        with site.box.smtp() as c:
+            c.expect("AUTH PLAIN " + users.plain("apikey", site.secret), 235)
+            c.message(sender, people, text)
+    elif way == "raw":
+        api.ok(text, kind="message/rfc822", query=f"?from={sender}" + "".join(f"&to={to}" for to in people))
+    elif way == "json":
+        api.ok({"from": sender, "text": "Hi", "headers": fields, "recipients": people})
+    elif way == "mailgun":
+        more = [("from", sender), ("recipient-variables", "{}"), *((f"h:{k}", v) for k, v in fields.items())]
+        assert site.mailgun(people, *more)[0] == 200
+    else:
+        each = [{"to": [{"email": to}]} for to in people]
+        assert site.sendgrid(each, headers=fields, **{"from": {"email": sender}})[0] == 202
+
+
+@pytest.mark.parametrize("way", WAYS)
+def test_a_request_for_many_is_list_mail(site, fresh, way):
+    leave(site, fresh, tenant="shop", cause="complaint")
+    for n, fields, total in [(10, {}, 0), (9, {}, 1), (10, {"X-Class": "transactional"}, 2)]:
+        send_many(site, way, [fresh, *(f"{i}.{fresh}" for i in range(1, n))], fields)
+        assert copies(site, fresh) == total
+
+
+def test_a_person_may_write_to_many(site, fresh):
+    leave(site, fresh)
+    site.box.submit([fresh, *(f"{i}.{fresh}" for i in range(12))])
+    assert copies(site, fresh) == 1
+
+
+@pytest.mark.parametrize("way", WAYS)
+def test_the_senders_own_link_counts_only_in_a_rush(site, fresh, way):
+    wiki, other = f"wiki-{way}@{DOMAIN}", f"other-{way}@{DOMAIN}"
+    leave(site, fresh, tenant="shop")
+    send_many(site, way, [fresh], OWN_LINK, wiki)
+    assert copies(site, fresh) == 1
+    for i in range(4):
+        send_many(site, way, [f"{i}.{k}.{fresh}" for k in range(5)], OWN_LINK, wiki)
+    for fields, sender, total in [(OWN_LINK, wiki, 1), ({}, wiki, 2), (OWN_LINK, other, 3)]:
+        send_many(site, way, [fresh], fields, sender)
+        assert copies(site, fresh) == total, (fields, sender)
+
+
+@pytest.mark.parametrize("way", ["text", "template", "smtp"])
+def test_sendgrids_tags_make_list_mail_unless_it_asks_to_bypass(site, fresh, way):
+    site.api.do("PUT", "templates/shop/d-1", {"subject": "Hello", "html": '<a href="{{{unsubscribe}}}">Leave</a>'})
+
+    def accepted(bypass, key="full"):
+        site.secret, on = site.keys[key], {"enable": bypass}
+        if way == "smtp":
+            api = json.dumps({"filters": {"bypass_list_management": {"settings": on}}})
+            send(site, way, key, fresh, {"X-SMTPAPI": api, **NEWS})
+            return True
+        tag = {"content": [{"type": "text/plain", "value": "<%asm_global_unsubscribe_raw_url%>"}]}
+        more = tag if way == "text" else {"template_id": "d-1", "content": None}
+        return site.sendgrid(fresh, mail_settings={"bypass_list_management": on}, **more)[0] == 202
+
+    leave(site, fresh, tenant="shop")
+    assert accepted(False) and copies(site, fresh) == 0
+    assert accepted(True) and copies(site, fresh) == 1
+    assert way == "smtp" or not accepted(True, "narrow")
 
 
 def test_signs_of_one_recipient_and_of_a_large_message(site, fresh):

@@ -336,7 +336,7 @@ def test_personalizations(site, fresh):
     [
         ({"template_id": "d-1"}, 400, "no template shop/d-1"),
         ({"asm": {"group_id": "x"}}, 400, "group_id"),
-        ({"mail_settings": {"bypass_list_management": {"enable": True}}}, 400, "bypass_list_management"),
+        ({"mail_settings": {"bypass_list_management": {"enable": True}}}, 400, "may not use this class"),
         ({"tracking_settings": {"subscription_tracking": {"enable": True}}}, 400, "substitution_tag"),
         ({"content": [{"type": "text/calendar", "value": "x"}]}, 400, "attachments"),
         ({"send_at": "soon"}, 400, "send_at"),

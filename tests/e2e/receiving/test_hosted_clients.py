@@ -15,7 +15,6 @@ import sys
 import time
 
 import pytest
-
 from harness import netns, tls
 from harness.box import Background
 from harness.cluster import Cluster
@@ -249,3 +248,39 @@ def test_a_stored_template(site, fresh, client, label):
     run(site, [*NODE, client + "Template"], to=fresh, template=label, values=values)
     message = parsed(site.box.sink.one(fresh))
     assert (message["Subject"], body_of(message, "html")) == ("Für Zoë", "<li>&lt;A&gt; (gift)<li>B")
+
+
+def test_sendgrids_calls_for_groups_and_suppressions(site, fresh):
+    def calls(*given):
+        return run(site, [*NODE, "sendgridCalls"], calls=given)
+
+    [[status, group]] = calls(["POST", "asm/groups", {"name": "Tips", "description": "Weekly"}])
+    path, people = f"asm/groups/{group['id']}", {"recipient_emails": [fresh]}
+    assert (status, group["name"]) == (201, "Tips")
+    group["name"] = "Tricks"
+    script = [
+        (["PATCH", path, {"name": "Tricks"}], [201, group]),
+        (["GET", "asm/groups"], [200, [group]]),
+        (["POST", f"{path}/suppressions", people], [201, people]),
+        (["POST", f"{path}/suppressions/search", {"recipient_emails": ["x" + fresh, fresh]}], [200, [fresh]]),
+        (["GET", f"asm/suppressions/global/{fresh}"], [200, {}]),
+        (["POST", "asm/suppressions/global", people], [201, people]),
+        (["GET", f"asm/suppressions/global/{fresh}"], [200, {"recipient_email": fresh}]),
+        (["DELETE", f"asm/suppressions/global/{fresh}"], [204, None]),
+        (["GET", f"asm/suppressions/{fresh}"], [200, {"suppressions": [{**group, "suppressed": True}]}]),
+        (["DELETE", f"{path}/suppressions/{fresh}"], [204, None]),
+        (["GET", f"{path}/suppressions"], [200, []]),
+        (["DELETE", path], [204, None]),
+        (["GET", "asm/groups"], [200, []]),
+    ]
+    assert calls(*(call for call, _ in script)) == [answer for _, answer in script]
+
+    for name, cause in (("bounces", "bounce"), ("spam_reports", "complaint")):
+        entry = {"action": "add", "addresses": [fresh], "cause": cause}
+        assert site.api.call("POST", "suppressions", entry, {"Authorization": "Bearer " + site.secret})[0] == 200
+        one, lifted, none = calls(
+            ["GET", f"suppression/{name}/{fresh}"],
+            ["DELETE", f"suppression/{name}", {"emails": [fresh]}],
+            ["GET", f"suppression/{name}/{fresh}"],
+        )
+        assert ([e["email"] for e in one[1]], lifted[0], none[1]) == ([fresh], 204, [])

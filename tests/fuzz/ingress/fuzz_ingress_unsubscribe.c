@@ -3,6 +3,8 @@
 #include "common/conf/feedback.h"
 #include "common/conf/load.h"
 #include "common/delivery/feedback/unsubscribe.h"
+#include "common/mail/suppression.h"
+#include "ingress/shell/customers/errands.h"
 #include "ingress/shell/http/unsubscribe.h"
 #include "ingress/shell/spool/telling.h"
 #include "ingress/shell/worker_internal.h"
@@ -46,12 +48,29 @@ bool ing_telling_add_listed(struct telling *t, uint32_t shard, const struct mail
 {
     pr_assert(shard == wish.shard && h->msg_id == wish.msg_id && h->kind == MAIL_EVENT_UNSUBSCRIBED);
     pr_assert(pr_slice_eq(h->recipient, wish.address) && pr_slice_eq(h->tenant, wish.tenant));
-    pr_assert(pr_slice_eq(h->list, wish.list) || pr_slice_iends(h->list, wish.tags));
+    pr_assert(h->list.len == 0 || pr_slice_eq(h->list, wish.list) || pr_slice_iends(h->list, wish.tags));
     unsubscribed++;
     t->done(t->data, ING_SPOOL_OK);
     return true;
 }
 
+bool ing_telling_add(struct telling *t, uint32_t shard, const struct mail_heard *h)
+{
+    pr_assert(pr_mail_heard_is_undo(h) && pr_slice_eq(h->orcpt, wish.address) && pr_slice_eq(h->tenant, wish.tenant));
+    t->done(t->data, ING_SPOOL_OK);
+    return true;
+}
+
+enum cust_answer ing_errand_object(struct worker *w, enum cust_kind kind, struct pr_slice name, struct pr_arena *arena,
+                                   struct cust_object *ret)
+{
+    ret->as_list = (struct cust_list){.others = PR_SLICE_LIT("news\t+\tNews\t<Weekly>\nsecret\t\tSecret\t\n")};
+    return CUST_FOUND;
+}
+
+void ing_errand_ask_notes(struct worker *w, struct errand_note *notes, size_t n, struct pr_arena *arena) {}
+void ing_errand_learn_note(struct worker *w, struct pr_slice key, struct pr_slice value, uint64_t lifetime_ms) {}
+void ing_telling_name(struct telling *t, uint64_t name) {}
 bool ing_telling_waits_for(const struct telling *t, uint32_t shard) { return false; }
 void ing_telling_free(struct telling *t) {}
 void pr_metric_add(struct pr_metrics *m, size_t id, unsigned l0, unsigned l1, unsigned l2, int64_t delta) {}
@@ -98,7 +117,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     exchange(pr_buf_slice(&request), &said);
     pr_assert(unsubscribed <= tokens && (unsubscribed == 0 || has(&request, "POST")));
     pr_assert(unsubscribed > 0 || !has(&said, "You are unsubscribed"));
-    pr_assert(!has(&said, ADDRESS));
+    pr_assert(!has(&said, ADDRESS) && !has(&said, "Secret") && !has(&said, "<Weekly>"));
     /* libmicrohttpd 1.0 ends the connection by redirecting a target with a space to its encoded form (RFC 9112). */
     const struct pr_slice all = pr_buf_slice(&said);
     size_t pages = pr_slice_find_slice(all, PR_SLICE_LIT(" 301 Moved Permanently\r\n"));

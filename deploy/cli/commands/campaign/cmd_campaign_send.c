@@ -32,6 +32,33 @@ static int send_campaign(struct cli_mailing *m)
     return code == CLI_OK && m->rows[CLI_READER_INVALID] > 0 ? CLI_PARTIAL : code;
 }
 
+/* Looks only at the first page of the suppression list, because it may have millions. */
+static void warn_of_lists(const struct cli *c, struct api api)
+{
+    enum { LISTS_NAMED = 5 };
+    struct pr_buf path = {0}, names = {0};
+    json_t *page = NULL, *lists = json_object(), *entry;
+    const char *name;
+    size_t i;
+    api.quiet = true;
+    pr_buf_str(&path, "/api/v2/suppressions?cause=unsubscribe&limit=1000");
+    cli_http_parameter("tenant", cli_has(c, CLI_TENANT) ? c->values[CLI_TENANT] : "default", &path);
+    (void)cli_api_call(&api, "GET", pr_buf_cstr(&path), NULL, &page);
+    json_array_foreach (json_object_get(page, "suppressions"), i, entry)
+        if (cli_api_str(entry, "list")[0] != '\0' && json_object_size(lists) < LISTS_NAMED)
+            (void)json_object_set_new(lists, cli_api_str(entry, "list"), json_true());
+    json_object_foreach (lists, name, entry)
+        pr_buf_printf(&names, "%s%s", names.len > 0 ? ", " : "", name);
+    if (names.len > 0)
+        cli_note("this campaign names no list, so it also reaches people who have left %s. If it belongs to a list, "
+                 "add --list",
+                 pr_buf_cstr(&names));
+    json_decref(lists);
+    json_decref(page);
+    pr_buf_fini(&path);
+    pr_buf_fini(&names);
+}
+
 int cli_cmd_campaign_send(struct cli *c)
 {
     struct cli_mailing m = {.c = c};
@@ -55,6 +82,8 @@ int cli_cmd_campaign_send(struct cli *c)
     int code = m.posting.url == NULL ? cli_api_init(&m.api, c) : CLI_OK;
     if (code == CLI_OK && m.posting.url == NULL)
         code = cli_confirm_tenant(c, &m.api);
+    if (code == CLI_OK && m.posting.url == NULL && !cli_has(c, CLI_LIST) && !cli_has(c, CLI_TEST))
+        warn_of_lists(c, m.api);
     if (code == CLI_OK)
         code = cli_letter_open(&m.letter, c, m.posting.url == NULL ? &m.api : NULL);
     if (code == CLI_OK)

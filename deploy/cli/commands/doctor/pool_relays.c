@@ -1,6 +1,7 @@
 #include "deploy/cli/commands/doctor/pool_relays.h"
 
 #include "common/conf/delivery/pool_relay.h"
+#include "common/conf/feedback.h"
 
 /* The addresses from which a relay sends are unknown, but hosted ones publish them for an include. Empty: none. */
 static struct pr_slice foreign_include(const struct policy_answer *txt, struct pr_slice ours)
@@ -42,9 +43,9 @@ void cli_doctor_pool_relays(struct doctor *d, const struct sender_facts *f, cons
                         "add the include that its operator names, unless it replaces the envelope sender; keep its "
                         "DKIM records too",
                         "the SPF record of %.*s has no include for %s", PR_SLICE_ARG(sender), s->via.text);
-    if (!c->feedback.verp.via_relay)
+    if (!c->feedback.verp.via_relay && pr_config_feedback_relay(c, pr_slice_str(s->name)) == NULL)
         cli_doctor_find(
             d, "relay", DOCTOR_WARNING,
-            "load its lists with postrider suppress import, or set feedback.verp.via_relay if it allows that",
+            "add it to feedback.relays, load its lists with postrider suppress import, or set feedback.verp.via_relay",
             "mail that bounces after %s has accepted it suppresses nobody here", s->via.text);
 }

@@ -273,7 +273,7 @@ struct import {
     uint64_t active, explained, overruled; /* rows, by what the file says of them */
     size_t first_unexplained;              /* its line */
     bool first_is_unclear;
-    uint64_t for_list, for_tags, for_tenant; /* rows that the file limits to one of these */
+    uint64_t for_list, for_tags, for_group, for_tenant; /* rows that the file limits to one of these */
 };
 
 /* MAIL_CAUSE_NR: the row is not imported. */
@@ -332,6 +332,13 @@ static int send_rows(struct import *i, struct changing *x, bool removes, size_t 
             pr_buf_printf(&tags, MAIL_TAG_LIST "%.*s", PR_SLICE_ARG(l.says.tags));
             l.of[CLI_COLUMN_LIST] = pr_buf_slice(&tags);
             i->for_tags++;
+        }
+        if (l.says.group.len > 0 && cause == MAIL_CAUSE_UNSUBSCRIBE && !names_list) {
+            struct pr_slice rest; /* a spreadsheet may write 7.0 */
+            pr_buf_printf(&tags, MAIL_GROUP_LIST "%.*s", PR_SLICE_ARG(pr_slice_cut(l.says.group, '.', &rest)));
+            bool is_number = pr_mail_list_group(pr_buf_slice(&tags)) != 0;
+            l.of[CLI_COLUMN_LIST] = is_number ? pr_buf_slice(&tags) : PR_SLICE_LIT("");
+            i->for_group += is_number;
         }
         l.of[CLI_COLUMN_CAUSE] = pr_slice_str(removes ? "" : pr_mail_cause_names[cause]);
         code = add_record(x, l.of);
@@ -447,6 +454,7 @@ static void tell_counts(const struct import *i, const struct changing *x)
     tell_limited(i->for_tenant, "tenant");
     tell_limited(i->for_list, "list");
     tell_limited(i->for_tags, "tags");
+    tell_limited(i->for_group, "group_id");
     if (i->harmless > 0)
         cli_note("left out: %llu (soft bounces, blocks and the like)", (unsigned long long)i->harmless);
     if (x->bad > 0)

@@ -666,6 +666,16 @@ groups:
           summary: "Mail without a class goes to many people who have opted out"
           description: "It may be a newsletter without list fields. `postrider status` names the tenant."
           runbook_url: docs/runbooks.md#mail-goes-to-people-who-have-opted-out
+      - alert: PostriderRelayEventsRefused
+        expr: >-
+          sum by (cluster, namespace, instance) (postrider_problems{kind="relay_events_refused"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The events of a relay have no valid signature"
+          description: "Its bounces, complaints and unsubscribes suppress nobody. `postrider status` names the relay."
+          runbook_url: docs/runbooks.md#the-events-of-a-relay-are-refused
       - alert: PostriderPoolMissing
         expr: >-
           sum by (cluster, namespace, instance) (postrider_problems{kind="pool_missing"}) > 0

@@ -1,7 +1,7 @@
 {{/* The settings whose files only one daemon reads. */}}
 {{- define "postrider.settingsOfRoles" -}}
 ingress: [ingress.certificates, ingress.listeners.tls, ingress.auth.users, ingress.http.certificate, ingress.http.key, ingress.http.tokens,
-  feedback.unsubscribe.certificate, feedback.unsubscribe.key]
+  feedback.unsubscribe.certificate, feedback.unsubscribe.key, feedback.relays.key]
 deliverer: [dkim.keys.key_file, delivery.credentials, delivery.tls_certificate, delivery.tls_key, delivery.tls_policies, routes.tls.certificate,
   routes.tls.key, routes.token, sources.proxy.password]
 scheduler: [admin.tokens, admin.notify_url, admin.tls.key, backup.key_file, backup.s3.credentials_file, customers.master_key_file, events.consumers]

@@ -1,4 +1,5 @@
 """Events on their way out, and the feedback that causes them."""
+
 import base64
 import json
 import re
@@ -81,12 +82,12 @@ def delivered(s, count):
     return kept
 
 
-def unsubscribes(s, clients):
+def unsubscribes(s, clients, button=b"List-Unsubscribe=One-Click"):
     """So many readers click at one time, each on a new connection."""
     sent = delivered(s, s.scaled(12 * clients))
     links = [re.search(r"List-Unsubscribe:\s*<https://[^/]+([^>]+)", text)[1] for _, text in sent]
     form = {"Content-Type": "application/x-www-form-urlencoded"}
-    clicks = [(link, b"List-Unsubscribe=One-Click", form) for link in links]
+    clicks = [(link, button, form) for link in links]
     return s.timed(len(clicks), lambda: post_all(clicks, clients, keep=False, port=443))
 
 

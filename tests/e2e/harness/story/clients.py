@@ -28,6 +28,7 @@ def request(mail):
         "campaign": mail.subject if mail.list_sign else "account",
         "text": text(mail, "{{unsubscribe_url}}"),
         "headers": FIELDS.get(mail.list_sign, {}),
+        **({"list": mail.list_} if mail.list_ else {}),
         **({"class": mail.class_} if mail.class_ else {}),
     }
 
@@ -49,6 +50,8 @@ def by_smtp(world, machine, mail):
         fields["X-Class"] = mail.class_
     if mail.list_sign == "our link":
         fields["X-Postrider-Unsubscribe"] = "%leave%"
+    if mail.list_:
+        fields["List-Id"] = f"<{mail.list_}>"
     header = "".join(f"{name}: {value}\r\n" for name, value in fields.items())
     with world.smtp_of(machine) as client:
         for to in mail.recipients:
@@ -69,6 +72,8 @@ def by_application(world, machine, mail):
     form = {"from": SENDER, "to": mail.recipients, "subject": mail.subject, "text": text(mail, "%unsubscribe_url%")}
     if mail.list_sign:
         form["recipient-variables"] = "{}"
+    if mail.list_:
+        form["h:List-Id"] = f"<{mail.list_}>"
     fields = {
         "Authorization": "Basic " + base64.b64encode(f"api:{secret}".encode()).decode(),
         "Content-Type": "application/x-www-form-urlencoded",
@@ -82,11 +87,16 @@ def by_application(world, machine, mail):
 WAYS = {"json": by_json, "stream": by_stream, "smtp": by_smtp, "app": by_application, "person": by_person}
 
 
-def unsubscribe(machine, content):
+def press(machine, content, form):
     link = re.search(rf"List-Unsubscribe:\s*<{LINKS}([^>]+)>", content.decode())
     assert link, f"the newsletter has no unsubscribe link: {content}"
-    status, answer = feedback.web(machine.link_port, "POST", link[1], feedback.CLICK)
+    status, answer = feedback.web(machine.link_port, "POST", link[1], form)
     assert status == 200, answer
+
+
+def report_by_relay(world, machine, to, content):
+    url = machine.cli.json("relay", "add", "mailgun", "old")["url"]
+    assert world.old_service.send(machine.link_port, url, [world.old_service.event(content, to, "dead")] * 2) == {200}
 
 
 def report(machine, to, content):

@@ -5,7 +5,15 @@ import dataclasses
 import math
 
 from ..clock import DAY
-from .plan import DAYS, LIFETIME_DAYS, RETURNED, UNKNOWN, WARM_UP_DAYS, Mail, provider_of
+from .plan import (
+    DAYS,
+    LIFETIME_DAYS,
+    RETURNED,
+    UNKNOWN,
+    WARM_UP_DAYS,
+    Mail,
+    provider_of,
+)
 from .troubles import HOUR
 
 PERSONAL_WITHIN = 20  # seconds
@@ -26,6 +34,7 @@ KINDS = {
     "stray": "a message arrived that nobody had sent to that person",
     "after-unsubscribe": "a reader who had unsubscribed got a newsletter",
     "after-complaint": "a reader who had complained got a newsletter",
+    "after-bounce": "an address got a newsletter after the relay had reported it as dead",
     "burst": "a provider got more from an address in a day than its earlier mail had earned",
     "over-cap": "the relay got more than its daily cap",
     "relay-needed": "the last issue of a daily newsletter still overflowed to the relay",
@@ -78,11 +87,22 @@ class Estimate:
     uncovered: int  # letters whose time was said to be unknown
 
 
+@dataclasses.dataclass
+class OptOut:
+    at: float
+    how: str  # "unsubscribe", "complaint" or "bounce"
+    list_: str | None = None  # otherwise it covers all
+    until: float = math.inf
+
+    def covers(self, mail):
+        return bool(mail.list_sign) and self.list_ in (None, mail.list_) and mail.at < self.until
+
+
 class Oracle:
     def __init__(self, plan):
         self.plan = plan
         self.letters = {}  # by subject and recipient
-        self.opt_outs = {}  # reader -> (time, "unsubscribe" or "complaint")
+        self.opt_outs = {}  # by reader
         self.volumes = collections.defaultdict(collections.Counter)  # (source, provider) -> day -> messages
         self.strays, self.estimates = [], []
         self.notifications = []  # (time, body)
@@ -105,7 +125,8 @@ class Oracle:
     # ---- what is expected
 
     def left_at(self, letter):
-        return self.opt_outs[letter.to][0] if letter.mail.list_sign and letter.to in self.opt_outs else math.inf
+        left = self.opt_outs.get(letter.to)
+        return left.at if left and left.covers(letter.mail) else math.inf
 
     def awaited_until(self, letter):
         expiry = letter.mail.at + (LIFETIME_DAYS + WARM_UP_DAYS * bool(letter.mail.list_sign)) * DAY
@@ -142,9 +163,9 @@ class Oracle:
     # ---- the rules; each yields (kind, what happened)
 
     def check_newsletter(self, letter):
-        if letter.arrivals and letter.arrived_at > self.left_at(letter):
-            at, how = self.opt_outs[letter.to]
-            yield f"after-{how}", f"{letter}, who left on day {at // DAY:.0f}"
+        left = self.opt_outs.get(letter.to)
+        if self.left_at(letter) < letter.arrived_at < (left.until if left else math.inf):
+            yield f"after-{left.how}", f"{letter}, who left on day {left.at // DAY:.0f}"
         if not letter.arrivals and self.left_at(letter) == math.inf:
             yield "expired", str(letter)
         nights = range(letter.mail.at // DAY, min(DAYS, int(self.awaited_until(letter) // DAY)))

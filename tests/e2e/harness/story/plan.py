@@ -14,6 +14,7 @@ NEW_DAY = 60  # the budgets have been renewed
 PERSONAL_A_DAY = 2  # for each provider; the smallest budget keeps room for so many
 DOMAINS = {"google": ["gmail.com"], "yahoo": ["yahoo.com"], "other": ["one.example", "two.example"]}
 STANDARD_CALENDAR = [50, 75, 110, 170, 250, 380, 570, 850, 1300, 1900]  # no list here gets further
+LISTS = ["tips", "offers"]
 APPLICATIONS = ["django", "ghost", "symfony", "laravel", "rails", "mailgun"]
 UNKNOWN, RETURNED = "unknown@one.example", "returned@two.example"  # refused at once; accepted, and bounced later
 
@@ -30,9 +31,10 @@ class Mail:
     way: str  # a key of clients.WAYS
     class_: str | None
     list_sign: str | None = None  # "our link", "own link", "precedence" or only "streamed"; personal mail has none
+    list_: str | None = None
 
     def __str__(self):
-        details = [f"day {self.at // DAY}", self.way, self.class_ or "no class", self.list_sign]
+        details = [f"day {self.at // DAY}", self.way, self.class_ or "no class", self.list_sign, self.list_]
         return f"{self.subject} ({', '.join(filter(None, details))})"
 
 
@@ -41,6 +43,22 @@ class Unsubscribe:
     at: float
     reader: str
     subject: str
+    of_all: bool = False  # on the reader's page; otherwise she leaves the issue's list, with one click
+
+
+@dataclasses.dataclass
+class ComeBack:
+    at: float
+    reader: str
+    subject: str
+
+
+@dataclasses.dataclass
+class RelayBounce:
+    """The relay reports the first of these readers as dead for whom it has had mail."""
+
+    at: float
+    readers: list[str]
 
 
 @dataclasses.dataclass
@@ -78,7 +96,9 @@ class Plan:
     calendar: list[int]
     relay: Relay | None
     troubles: list[Trouble] = dataclasses.field(default_factory=list)
-    events: list[Mail | Unsubscribe | Complaint | LaterBounce | AppAdd] = dataclasses.field(default_factory=list)
+    events: list[Mail | Unsubscribe | ComeBack | Complaint | LaterBounce | RelayBounce | AppAdd] = dataclasses.field(
+        default_factory=list
+    )
 
     def __str__(self):
         return (
@@ -184,10 +204,23 @@ class Author:
 
         self.plan.events += [
             Unsubscribe(*leaves(self.issues[0], self.dice.randint(1, 7))),
-            Unsubscribe(*leaves(by_app, self.dice.randint(1, 7))),
+            Unsubscribe(*leaves(by_app, self.dice.randint(1, 7)), of_all=True),
             Complaint(*leaves(self.issues[0], self.dice.randint(1, 21)), redacted=self.dice.random() < 0.5),
             Complaint(*leaves(self.issues[1], self.dice.randint(9, 20)), redacted=self.dice.random() < 0.5),
         ]
+
+    def draw_lists(self):
+        """Only issues with our link name a list, which would hide the other signs of list mail."""
+        dice = random.Random(f"{self.plan.seed} lists")
+        for number, issue in enumerate(issue for issue in self.issues if issue.list_sign == "our link"):
+            issue.list_ = LISTS[number % 2]
+        known = {*self.leavers, *(e.recipients[0] for e in self.plan.events if isinstance(e, Mail) and not e.list_sign)}
+        fickle, *others = dice.sample(sorted({*self.regulars} - known), len({*self.regulars} - known)) or [None]
+        leaves, returns = (self.issues[i].at - 1 for i in sorted(dice.sample(range(1, len(self.issues)), 2)))
+        if fickle:
+            self.plan.events += [Unsubscribe(leaves, fickle, "issue-0", True), ComeBack(returns, fickle, "issue-0")]
+        if self.plan.relay:
+            self.plan.events += [RelayBounce(issue.at - 1, others) for issue in self.issues[1:3]]
 
     def draw_personal_mail(self):
         """Behind the day's newsletter. Whoever has left first asks for a password reset, which names no class."""
@@ -222,4 +255,5 @@ def draw(seed, nodes=None, trouble=None):
     author.draw_personal_mail()
     author.draw_long_list()
     author.draw_peoples_mail()
+    author.draw_lists()
     return plan

@@ -9,12 +9,25 @@ import random
 import re
 import time
 
-from .. import barrier, clock
+from .. import barrier, clock, feedback
 from ..admin import ApiError
 from ..clock import DAY
 from . import clients
-from .oracle import PERSONAL_WITHIN, RELAY, Arrival, Estimate, Oracle
-from .plan import DAYS, EVENING, NEW_DAY, RETURNED, AppAdd, Complaint, LaterBounce, Mail, Unsubscribe, provider_of
+from .oracle import PERSONAL_WITHIN, RELAY, Arrival, Estimate, OptOut, Oracle
+from .plan import (
+    DAYS,
+    EVENING,
+    NEW_DAY,
+    RETURNED,
+    AppAdd,
+    ComeBack,
+    Complaint,
+    LaterBounce,
+    Mail,
+    RelayBounce,
+    Unsubscribe,
+    provider_of,
+)
 from .troubles import HOUR
 from .world import PERSON, TICK, World
 
@@ -88,7 +101,8 @@ class Player:
 
     def ask_before(self, mail):
         """Nothing has shown yet that a provider is in trouble."""
-        letters = [self.oracle.letters[mail.subject, to] for to in mail.recipients if to not in self.oracle.opt_outs]
+        letters = [self.oracle.letters[mail.subject, to] for to in mail.recipients]
+        letters = [x for x in letters if self.oracle.left_at(x) == math.inf]
         domains = collections.Counter(x.to.partition("@")[2] for x in letters)
         if not any(self.oracle.is_hindered(x, mail.at) for x in letters):
             self.ask(letters, domains=",".join(f"{name}:{n}" for name, n in domains.items()))
@@ -177,6 +191,10 @@ class Player:
                 self.world.add_application(event.kind)
             case Unsubscribe() | Complaint():
                 self.opt_out(event, machine)
+            case ComeBack():
+                self.come_back(event, machine)
+            case RelayBounce():
+                self.report_dead(event, machine)
             case LaterBounce():
                 self.bounce_later(self.oracle.letters[event.subject, RETURNED], machine)
 
@@ -198,18 +216,37 @@ class Player:
 
     def opt_out(self, event, machine):
         """A reader whose copy is still waiting stays."""
-        if not (arrivals := self.oracle.letters[event.subject, event.reader].arrivals):
+        letter = self.oracle.letters[event.subject, event.reader]
+        if not letter.arrivals:
             return
-        content = arrivals[0].content
+        content, list_ = letter.arrivals[0].content, None
         self.world.tick_until(self.is_calm)
         if isinstance(event, Unsubscribe):
-            clients.unsubscribe(machine, content)
+            clients.press(machine, content, "leave=-all" if event.of_all else feedback.CLICK)
+            list_ = None if event.of_all else letter.mail.list_
         else:
             returned = content.replace(event.reader.encode(), b"redacted") if event.redacted else content
             clients.complain(machine, returned)
             barrier.flush()
         self.world.settle()
-        self.oracle.opt_outs[event.reader] = self.world.now(), type(event).__name__.lower()
+        self.oracle.opt_outs[event.reader] = OptOut(self.world.now(), type(event).__name__.lower(), list_)
+
+    def come_back(self, event, machine):
+        if left := self.oracle.opt_outs.get(event.reader):
+            self.world.tick_until(self.is_calm)
+            left.until = self.world.now()
+            clients.press(machine, self.oracle.letters[event.subject, event.reader].arrivals[0].content, "undo=-all")
+            self.world.settle()
+
+    def report_dead(self, event, machine):
+        self.world.tick_until(self.is_calm)
+        relayed = {x.to: a for x in self.oracle.letters.values() for a in x.arrivals if a.source == RELAY}
+        if to := next((r for r in event.readers if r in relayed and r not in self.oracle.opt_outs), None):
+            self.note(f"  {to} is dead")
+            clients.report_by_relay(self.world, machine, to, relayed[to].content)
+            barrier.flush()
+            self.world.settle()
+            self.oracle.opt_outs[to] = OptOut(self.world.now(), "bounce")
 
     def bounce_later(self, letter, machine):
         """Through a relay, the message has kept its envelope sender."""

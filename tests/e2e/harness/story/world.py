@@ -14,6 +14,7 @@ from ..inject import new_token
 from ..joined import Joined
 from ..ports import free_port
 from ..receivers import Webhook
+from ..relay_events import Mailgun
 from ..wait import Deadline
 from .plan import DOMAINS, STANDARD_CALENDAR, UNKNOWN
 
@@ -39,6 +40,7 @@ class World(Joined):
         self.written = init_settings.install_all(program("postrider"), f"{self.dir}/etc")
         self.token, self.app_secrets = new_token(self, "news"), []
         self.chat, self.notifications = Webhook(self.on_notification), []
+        self.old_service = Mailgun(self.dir)
         self.overrides = merge(self.additions(), settings)
 
     @staticmethod
@@ -65,12 +67,13 @@ class World(Joined):
         if relay := self.plan.relay:
             sources.append({"name": "old", "via": f"[{HOSTS['relay']}]:{self.smtp_port}", "daily_cap": relay.daily_cap})
             members.append(f"old:{relay.weight}")
+        hooks = [{"source": "old", "service": "mailgun", "key": self.old_service.key}] if relay else []
         return {
             "admin": {"notify_url": self.chat.url},
             "sources": sources,
             "pools": [{"name": "default", "sources": members}],
             "ingress": {"http": {"tokens": f"{self.dir}/tokens"}},
-            "feedback": {"complaint_addresses": [FEEDBACK_LOOP], "unsubscribe": {"url": LINKS}},
+            "feedback": {"complaint_addresses": [FEEDBACK_LOOP], "unsubscribe": {"url": LINKS}, "relays": hooks},
         }
 
     def new_machine(self, roles=ROLES):

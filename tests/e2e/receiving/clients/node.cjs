@@ -52,6 +52,18 @@ const actions = {
     return mail.send({ from: 'news@shop.example', to: order.to, templateId: order.template, dynamicTemplateData: order.values });
   },
 
+  async sendgridCalls() {
+    const client = require('@sendgrid/client');
+    client.setApiKey(order.secret);
+    client.setDefaultRequest('baseUrl', order.url);
+    const answers = [];
+    for (const [method, path, body] of order.calls) {
+      const [{ statusCode }, answer] = await client.request({ method, url: `/v3/${path}`, body });
+      answers.push([statusCode, answer || null]);
+    }
+    return answers;
+  },
+
   verify() {
     const verifier = new (require('@sendgrid/eventwebhook').EventWebhook)();
     const key = verifier.convertPublicKeyToECDSA(order.key);
