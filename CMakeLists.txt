@@ -111,7 +111,7 @@ pr_layer(scheduler_domains scheduler/domains base customers domain sys mail conf
 pr_layer(scheduler_bus scheduler/bus base sys conf net bus daemon wire scheduler_gate scheduler_state scheduler_shard)
 pr_layer(scheduler_merge scheduler/api/merge base json dep_jansson)
 pr_layer(scheduler_operations scheduler/api/operations base json client http wire scheduler_merge dep_jansson)
-pr_layer(scheduler_api scheduler/api base backup formats scheduler_backup json scheduler_merge scheduler_operations event_index queue_index scheduler_reputation scheduler_domains domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_gate scheduler_core scheduler_state scheduler_member
+pr_layer(scheduler_api scheduler/api base backup charset mime dep_openssl formats scheduler_backup json scheduler_merge scheduler_operations event_index queue_index scheduler_reputation scheduler_domains domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_gate scheduler_core scheduler_state scheduler_member
          pack scheduler_objective scheduler_shard scheduler_events scheduler_erasure scheduler_stats_core scheduler_stats scheduler_bus auth handlebars dep_curl dep_jansson)
 pr_layer(scheduler_node scheduler/node base backup scheduler_backup scheduler_removal scheduler_reputation master queue http scheduler_domains customers sys bus join conf client net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
          scheduler_core scheduler_erasure scheduler_journal scheduler_stats scheduler_bus scheduler_api scheduler_merge json dep_curl dep_jansson)
@@ -124,7 +124,7 @@ if(CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|AMD64)$")
 endif()
 set(page ${CMAKE_SOURCE_DIR}/scheduler/dashboard)
 file(GLOB scripts CONFIGURE_DEPENDS ${page}/*.js)
-pr_embed(pr_scheduler_api sched_page ${page}/index.html ${page}/app.css ${page}/icon.svg ${scripts})
+pr_embed(pr_scheduler_api sched_page ${page}/index.html ${page}/frame.html ${page}/app.css ${page}/icon.svg ${scripts})
 file(GLOB parts CONFIGURE_DEPENDS ${page}/deliverability/*.js ${page}/deliverability/*.css)
 pr_embed(pr_scheduler_api sched_deliverability ${parts} ${POSTRIDER_CHART_JS})
 pr_embed(pr_scheduler_api sched_api ${CMAKE_SOURCE_DIR}/scheduler/api/operations/schemas.json

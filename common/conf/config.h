@@ -303,6 +303,14 @@ struct pr_config {
     struct pr_conf_queue queue;
 
     struct {
+        struct pr_conf_keep {
+            struct pr_conf_names tenants, classes; /* none: all */
+            uint64_t for_ms;
+        } * rules;
+        size_t n_rules;
+        uint64_t size_bytes;
+    } keep;
+    struct {
         bool enabled; /* see pr_config_events_on */
         bool subjects, yield_to_mail;
         uint64_t keep_ms, size_bytes;

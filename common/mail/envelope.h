@@ -89,6 +89,7 @@ struct mail_imported {
 struct mail_sender_data {
     struct pr_slice metadata; /* a JSON object */
     struct pr_slice tags;     /* with commas between them */
+    unsigned options;         /* bits of enum mail_option; not in events */
 };
 
 /* How `signers` begins; see mime/signers.h. */
@@ -142,6 +143,8 @@ struct mail_envelope {
     unsigned protections; /* of its credential: bits of enum mail_protection */
     struct pr_slice placeholder; /* the text in its body that each recipient's unsubscribe link replaces; empty: none */
     struct mail_sender_data data;
+    struct pr_slice view_key;  /* lets the link in its body read it (options.h); empty: it has none */
+    struct pr_slice resend_of; /* the queue id of the kept message that it is a copy of; empty: none */
     uint32_t lifetime_s; /* the sender's; it can only shorten that of the queue. 0: none */
     bool requeued;       /* its recipients replace earlier ones, which have been billed */
     bool by_credential;  /* submitted by SMTP with a tenant's credential */

@@ -101,6 +101,9 @@ void pr_wire_envelope_encode(const struct mail_envelope *e, struct pr_buf *out)
     p.by_credential = e->by_credential;
     p.unverified = e->unverified;
     p.sole_notice = e->sole_notice;
+    p.options = e->data.options;
+    p.view_key = pb_from(e->view_key);
+    p.resend_of = pb_from(e->resend_of);
     Postrider__Timing timing = POSTRIDER__TIMING__INIT;
     if (pr_mail_is_timed(&e->timing) || e->timing.priority != 0 || e->lifetime_s != 0 || e->imported.at.ms != 0) { /* see pr_wire_envelope_may_be_timed */
         put_timing(&e->timing, &timing);
@@ -157,7 +160,9 @@ int pr_wire_envelope_decode(struct pr_slice in, struct pr_arena *arena, struct m
         .protections = p->protections,
         .audience = p->individual ? MAIL_AUDIENCE_INDIVIDUAL : MAIL_AUDIENCE_BY_CLASS,
         .placeholder = pb_slice(p->placeholder),
-        .data = {pb_slice(p->metadata), pb_slice(p->tags)},
+        .data = {pb_slice(p->metadata), pb_slice(p->tags), p->options},
+        .view_key = pb_slice(p->view_key),
+        .resend_of = pb_slice(p->resend_of),
         .lifetime_s = p->lifetime_s,
         .subject = pb_slice(p->subject),
         .requeued = p->requeued,

@@ -168,7 +168,11 @@ const struct cli_command cli_commands[] = {
     {"msg", "get", "ID", 1, 1, TAKES(CLI_WATCH), CLI_QUEUE, cli_cmd_msg_get,
      "show a message's envelope, recipients and delivery attempts", NULL},
     {"msg", "why", "ID", 1, 1, TAKES(CLI_WATCH), CLI_QUEUE, cli_cmd_why, "say why a message waits, until when, and what to do", NULL},
-    {"msg", "cat", "ID", 1, 1, NULL, CLI_QUEUE, cli_cmd_msg_cat, "print a message's content (postcat -q)", NULL},
+    {"msg", "cat", "ID", 1, 1, NULL, CLI_QUEUE, cli_cmd_msg_cat, "print a message's content (postcat -q)",
+     "After its delivery, it is there for as long as keep.mail says. Signatures and each reader's links are added when it leaves.\n"},
+    {"msg", "resend", "ID", 1, 1, TAKES(CLI_TO, CLI_REASON), CLI_QUEUE, cli_cmd_msg_resend, "send a kept message again",
+     "It goes to the same recipients, or to the one address in --to. It is a new message with its own Message-ID, and obeys\n"
+     "today's suppressions, routes and limits. Exit code 3: it is not kept, 4: it is still queued, or may not be sent.\n"},
     {"msg", "trace", "ID", 1, 1, TAKES(CLI_WATCH), CLI_QUEUE, cli_cmd_msg_trace, "show a message's history, even after delivery",
      "The history comes from memory (admin.history) and from the event log, on every node that has led the message's shard.\n"
      "ID is a queue id, a Message-ID, or the text after `id` in the Received field that Postrider added. To search by\n"

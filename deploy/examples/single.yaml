@@ -153,9 +153,15 @@ sendmail:
 # What has happened to each recipient, for `postrider events list`, `audit` and `msg find`. Files, webhooks, Kafka: consumers.yaml.
 events:
   # enabled: true
-  # keep: 7d
+  # keep: 45d
   # size: 16GiB
   # yield_to_mail: true
+
+# Delivered mail, for `postrider msg cat`, `msg resend` and the link {{view_url}}.
+keep:
+  # size: 50GiB
+  mail:
+    - {tenants: [default], classes: [bulk], for: 45d}
 
 # Delivery by provider, tenant and campaign for 13 months, for `postrider stats` and the dashboard.
 statistics:

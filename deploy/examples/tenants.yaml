@@ -42,6 +42,7 @@ ingress:
     metadata: [X-Postrider-Metadata]
     tags: [X-Postrider-Tags]
     unsubscribe_placeholder: [X-Postrider-Unsubscribe]
+    options: [X-Postrider-Options]
     # into_metadata: [X-Listmonk-Campaign]
 
 sources:

@@ -738,6 +738,18 @@ tests:
           - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderRelayEventsRefused", alertstate="firing"}'
             value: 1
 
+  - name: PostriderKeptMailDropped
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",instance="a",kind="kept_mail_dropped"}'
+        values: 0x2 1x8
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderKeptMailDropped", alertstate="firing"}
+        eval_time: 9m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderKeptMailDropped", alertstate="firing"}'
+            value: 1
+
   - name: PostriderPoolMissing
     interval: 1m
     input_series:

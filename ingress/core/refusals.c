@@ -1,5 +1,6 @@
 #include "ingress/core/refusals.h"
 
+#include "common/mail/options.h"
 #include "common/base/assert.h"
 
 const char *const ing_stage_names[ING_STAGE_NR] = {
@@ -127,6 +128,7 @@ const struct ing_refusal ing_refusals[ING_REFUSAL_NR] = {
     [ING_R_METADATA] = {ING_WHY_HEADER, {550, "5.6.0", "Metadata must be a JSON object of at most 12288 octets, nested at most 8 deep"}},
     [ING_R_TAGS] = {ING_WHY_HEADER, {550, "5.6.0", "Tags must be at most 20 words of at most 255 octets, separated by commas"}},
     [ING_R_PLACEHOLDER] = {ING_WHY_HEADER, {550, "5.6.0", "Unsubscribe placeholder must be one word of 3 to 100 ASCII characters"}},
+    [ING_R_OPTIONS] = {ING_WHY_HEADER, {550, "5.6.0", "Unknown option: there are " MAIL_OPTION_WORDS}},
     [ING_R_NO_LINKS] = {ING_WHY_HEADER, {550, "5.3.3", "Message names an unsubscribe placeholder, but unsubscribe links are not configured"}},
     [ING_R_LOOP] = {ING_WHY_LOOP, {554, "5.4.6", "Too many hops, this looks like a mail loop"}},
 

@@ -81,6 +81,7 @@ enum ing_refusal_id {
     ING_R_METADATA,
     ING_R_TAGS,
     ING_R_PLACEHOLDER,
+    ING_R_OPTIONS,
     ING_R_NO_LINKS,
     ING_R_LOOP,
     /* the spool */

@@ -248,7 +248,7 @@ void ing_tx_commit(struct ing_session *s)
     if (tx->import != NULL)
         ing_import_describe(tx->import, &e);
     if (tx->marks != NULL) {
-        e.data = (struct mail_sender_data){tx->marks->data.metadata, tx->marks->data.tags};
+        e.data = (struct mail_sender_data){tx->marks->data.metadata, tx->marks->data.tags, tx->marks->data.option_bits};
         e.placeholder = tx->marks->data.placeholder;
     }
     struct pr_slice postmaster = s->o->postmaster_domain.len > 0 ? s->o->postmaster_domain : s->o->hostname;

@@ -1,6 +1,7 @@
 /* The sender's own data of a request and of its recipients, and the placeholder for the unsubscribe link. Members and
  * parameters go before header fields. */
 #include "common/mail/mime/filler.h"
+#include "common/mail/options.h"
 #include "common/mail/sender_data.h"
 #include "ingress/inject/inject_members.h"
 #include "ingress/inject/metadata.h"
@@ -48,6 +49,24 @@ bool ing_inject_read_data(struct inject_request *r, const json_t *o, struct mail
     return fault != NULL ? fail_metadata(r, fault) : tags_ok || fail_tags(r);
 }
 
+static bool add_options(struct inject_request *r, struct pr_slice words)
+{
+    if (pr_mail_options_read(words, &r->data.options))
+        return true;
+    r->wrong_member = PR_SLICE_LIT("options");
+    return ing_inject_fail(r, 422, "options is a list with some of " MAIL_OPTION_WORDS);
+}
+
+bool ing_inject_read_option_list(struct inject_request *r, const json_t *o)
+{
+    const json_t *list = ing_inject_member(o, "options");
+    bool ok = list == NULL || json_is_array(list) || add_options(r, PR_SLICE_LIT("?"));
+    for (size_t i = 0; ok && i < json_array_size(list); i++)
+        ok = add_options(r, json_is_string(json_array_get(list, i)) ? inject_text_of(json_array_get(list, i))
+                                                                    : PR_SLICE_LIT("?"));
+    return ok;
+}
+
 static bool read_placeholder(struct inject_request *r, struct pr_slice text)
 {
     r->placeholder = text;
@@ -82,7 +101,8 @@ bool ing_inject_read_data_fields(struct inject_request *r, const struct mail_dat
             return fail_tags(r);
     }
     const char *fault = ing_metadata_add_fields(f->listed, &r->data, &r->in_header, &r->arena);
-    return fault != NULL ? ing_inject_fail(r, 422, "%s", fault) : read_placeholder(r, f->placeholder);
+    return fault != NULL ? ing_inject_fail(r, 422, "%s", fault)
+                         : add_options(r, f->options) && read_placeholder(r, f->placeholder);
 }
 
 /* ---- {{unsubscribe_url}} ---- */
@@ -108,10 +128,10 @@ static unsigned strip(struct pr_slice *text, bool at_end, const char *const *spe
 }
 
 /* Replaces each spelling of the link's name; those with three braces by `raw`. True: the text has one. */
-static bool replace_link(struct pr_slice *text, struct pr_slice link, struct pr_slice raw, struct pr_arena *arena)
+static bool replace_link(struct pr_slice *text, struct pr_slice name, struct pr_slice link, struct pr_slice raw,
+                         struct pr_arena *arena)
 {
     enum { BLANKS_MAX = 100, RAW = 3, GROWTH_MAX = 64 << 10 };
-    const struct pr_slice name = PR_SLICE_LIT(INJECT_LINK_NAME);
     struct pr_buf plain = {0};
     struct pr_slice rest = *text;
     bool found = false;
@@ -144,7 +164,8 @@ static bool replace_link(struct pr_slice *text, struct pr_slice link, struct pr_
 static bool find_link(struct inject_request *r, struct pr_slice *text)
 {
     const char *raw = r->templates ? "{" INJECT_LINK "}" : INJECT_LINK;
-    return replace_link(text, PR_SLICE_LIT(INJECT_LINK), pr_slice_str(raw), &r->arena) ||
+    return replace_link(text, PR_SLICE_LIT(INJECT_LINK_NAME), PR_SLICE_LIT(INJECT_LINK), pr_slice_str(raw),
+                        &r->arena) ||
            (r->handlebars != NULL && pr_slice_find_slice(*text, PR_SLICE_LIT("@root." INJECT_LINK_NAME)) != SIZE_MAX);
 }
 
@@ -154,8 +175,19 @@ bool ing_inject_refuse_dead_link(struct inject_request *r)
                            r->limits.links ? "the header names another one" : "feedback.unsubscribe.url is not set");
 }
 
+static bool find_view(struct inject_request *r, struct pr_slice *text)
+{
+    const char *raw = r->templates ? "{" MAIL_VIEW_PLACEHOLDER "}" : MAIL_VIEW_PLACEHOLDER;
+    return replace_link(text, PR_SLICE_LIT(MAIL_VIEW_NAME), PR_SLICE_LIT(MAIL_VIEW_PLACEHOLDER), pr_slice_str(raw),
+                        &r->arena);
+}
+
 bool ing_inject_find_link(struct inject_request *r)
 {
+    if (r->limits.keeps && r->limits.links) {
+        r->has_view = find_view(r, &r->compose.text);
+        r->has_view |= find_view(r, &r->compose.html);
+    }
     bool ours = r->limits.links && (r->placeholder.len == 0 || pr_slice_eq_str(r->placeholder, INJECT_LINK));
     struct pr_slice text = r->compose.text, html = r->compose.html;
     bool in_text = find_link(r, &text), in_html = find_link(r, &html);
@@ -182,7 +214,7 @@ struct pr_slice ing_inject_link_in_value(struct inject_values *v, struct pr_slic
     bool ours = link.ptr == NULL || pr_slice_eq_str(link, INJECT_LINK);
     if (ours)
         link = r->placeholder.len > 0 ? r->placeholder : PR_SLICE_LIT(INJECT_LINK);
-    v->message->has_link |= replace_link(&value, link, link, v->arena) && ours;
+    v->message->has_link |= replace_link(&value, link_name, link, link, v->arena) && ours;
     return value;
 }
 
@@ -232,5 +264,7 @@ bool ing_inject_data(struct inject_request *r, size_t i, struct pr_buf *room, st
     ours |= m->has_link && r->limits.links && r->placeholder.len == 0;
     e->placeholder = ours ? PR_SLICE_LIT(INJECT_LINK) : r->placeholder;
     e->data = r->data;
+    if (r->has_view && ing_inject_value(&values, PR_SLICE_LIT(MAIL_VIEW_NAME)).ptr == NULL)
+        e->data.options |= MAIL_VIEW_LINK;
     return m->data.metadata.len + m->data.tags.len == 0 || merge(r, &m->data, room, &e->data);
 }

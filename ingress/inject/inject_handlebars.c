@@ -1,6 +1,7 @@
 /* A request whose texts are Handlebars: its own, or those of a stored template. */
 #include "common/handlebars/handlebars.h"
 #include "common/mail/mime/mime.h"
+#include "common/mail/options.h"
 #include "ingress/dialects/literals.h"
 #include "ingress/inject/inject_members.h"
 
@@ -63,6 +64,8 @@ static struct pr_slice on_missing(void *data, struct pr_slice name)
     struct filling *f = data;
     if (f->r->translated && name.ptr[0] == ING_LITERAL_SIGN)
         return ing_inject_value(f->v, pr_slice_from(name, 1));
+    if (f->r->has_view && pr_slice_eq_str(name, MAIL_VIEW_NAME))
+        return ing_inject_value(f->v, name);
     if (!pr_slice_eq_str(name, INJECT_LINK_NAME))
         return pr_slice(NULL, 0);
     struct pr_slice link = ing_inject_value(f->v, name);

@@ -61,6 +61,7 @@ bool ing_inject_render_line(struct inject_request *r, struct inject_values *v, c
                             size_t max, struct pr_buf *out);
 
 /* inject_data.c. The first reads the members of the request or of a recipient; the second sets what the request lacks so far. */
+bool ing_inject_read_option_list(struct inject_request *r, const json_t *o);
 bool ing_inject_read_data(struct inject_request *r, const json_t *o, struct mail_sender_data *ret);
 bool ing_inject_read_data_fields(struct inject_request *r, const struct mail_data_fields *f);
 #define INJECT_LINK_NAME "unsubscribe_url"

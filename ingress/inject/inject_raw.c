@@ -72,7 +72,7 @@ static bool check_raw(struct inject_request *r)
 }
 
 struct envelope {
-    const char *from, *notify, *ret, *envid, *list, *metadata, *tags, *envelope, *marks[MAIL_MARK_NR], *timing[INJECT_TIMING_NR];
+    const char *from, *notify, *ret, *envid, *list, *metadata, *tags, *options, *envelope, *marks[MAIL_MARK_NR], *timing[INJECT_TIMING_NR];
     struct inject_names rcpts;
 };
 
@@ -89,9 +89,9 @@ static bool read_rcpts(struct inject_request *r, const char *name, const char *v
 static bool read_param(struct inject_request *r, const struct inject_param *p, struct envelope *e)
 {
     static const char *const names[] = {"to", "cc", "bcc", "from", "notify", "ret", "envid", "tenant", "class", "campaign", "pool", "list",
-                                        "metadata", "tags", "envelope", INJECT_TIMING_NAMES};
+                                        "metadata", "tags", "envelope", "options", INJECT_TIMING_NAMES};
     const char **places[] = {&e->from, &e->notify, &e->ret, &e->envid, &e->marks[MAIL_MARK_TENANT], &e->marks[MAIL_MARK_CLASS],
-                             &e->marks[MAIL_MARK_CAMPAIGN], &e->marks[MAIL_MARK_POOL], &e->list, &e->metadata, &e->tags, &e->envelope};
+                             &e->marks[MAIL_MARK_CAMPAIGN], &e->marks[MAIL_MARK_POOL], &e->list, &e->metadata, &e->tags, &e->envelope, &e->options};
     struct pr_suggest near;
     pr_suggest_init(&near, pr_slice_str(p->name));
     for (size_t i = 0; i < PR_ARRAY_LEN(names); i++) {
@@ -182,7 +182,7 @@ bool ing_inject_read_raw(struct inject_request *r, const struct inject_limits *l
     struct pr_slice timing[INJECT_TIMING_NR];
     for (size_t i = 0; i < INJECT_TIMING_NR; i++)
         timing[i] = pr_slice_str(e.timing[i]);
-    const struct mail_data_fields data = {.metadata = pr_slice_str(e.metadata), .tags = pr_slice_str(e.tags)};
+    const struct mail_data_fields data = {.metadata = pr_slice_str(e.metadata), .tags = pr_slice_str(e.tags), .options = pr_slice_str(e.options)};
     if (!ing_inject_read_timing(r, timing) || !ing_inject_read_data_fields(r, &data))
         return false;
     return check_raw(r) && ing_inject_read_data_fields(r, &r->data_fields);

@@ -115,7 +115,7 @@ static bool read_extras(struct inject_request *r, const json_t *o)
     size_t n;
     if (!ing_inject_read_headers(r, o, &list, &n))
         return false;
-    if (!ing_inject_read_data(r, o, &r->data) || !ing_inject_read_data_fields(r, &r->data_fields))
+    if (!ing_inject_read_option_list(r, o) || !ing_inject_read_data(r, o, &r->data) || !ing_inject_read_data_fields(r, &r->data_fields))
         return false;
     r->compose.extras = list;
     r->compose.n_extras = n;
@@ -334,7 +334,7 @@ static bool read_envelope(struct inject_request *r, const json_t *o)
 static bool known_members(struct inject_request *r)
 {
     static const char *const known[] = {"from", "reply_to", "to", "cc", "bcc", "recipients", "envelope_from", "subject", "text",
-                                        "html", "headers", "metadata", "tags", "attachments", "tenant", "class", "campaign", "pool", "list", "substitutions", "notify", "ret", "envid",
+                                        "html", "headers", "metadata", "tags", "options", "attachments", "tenant", "class", "campaign", "pool", "list", "substitutions", "notify", "ret", "envid",
                                         INJECT_TIMING_NAMES, "skip_invalid", "substitute_headers", "allow_missing", "syntax", "template"};
     return ing_inject_known(r, "", r->root, known, PR_ARRAY_LEN(known));
 }

@@ -60,6 +60,7 @@ struct inject_limits {
     bool links; /* unsubscribe links can be made */
     /* Sets the subject, text and html that the request lacks, or fails it. NULL: there are no stored templates. */
     bool (*load_template)(struct inject_request *r, struct pr_slice label);
+    bool keeps; /* some mail is kept, so there are links to a reader's copy */
 };
 
 /* What the messages of a mailing have in common, encoded once. */
@@ -84,6 +85,7 @@ struct inject_request {
     struct mail_sender_data data;        /* of all messages */
     struct mail_data_fields data_fields; /* as header fields give it */
     struct pr_slice placeholder; /* named by a header field */
+    bool has_view;           /* the same for {{view_url}} */
     bool has_link;           /* text or html has {{unsubscribe_url}} */
     bool utf8;               /* an address needs SMTPUTF8 */
     struct pr_mail_compose compose;

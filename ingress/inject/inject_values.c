@@ -4,6 +4,7 @@
 #include "common/base/scan.h"
 #include "common/mail/address.h"
 #include "common/mail/mime/mime.h"
+#include "common/mail/options.h"
 #include "ingress/inject/inject_members.h"
 
 enum { FIELD_MAX = 64 << 10 };
@@ -30,6 +31,8 @@ struct pr_slice ing_inject_value(void *values, struct pr_slice name)
         found = json_object_getn(v->common, name.ptr, name.len);
     if (!json_is_string(found) && v->link && pr_slice_eq_str(name, INJECT_LINK_NAME))
         return PR_SLICE_LIT(INJECT_LINK);
+    if (!json_is_string(found) && v->request != NULL && v->request->has_view && pr_slice_eq_str(name, MAIL_VIEW_NAME))
+        return PR_SLICE_LIT(MAIL_VIEW_PLACEHOLDER);
     if (!json_is_string(found) && v->allow_missing && !pr_slice_eq_str(name, INJECT_LINK_NAME) &&
         !is_handlebars(name) && !lacks_brace(name))
         return PR_SLICE_LIT("");
@@ -51,7 +54,10 @@ bool ing_inject_filled(struct inject_request *r, const char *where, int rc, stru
     if (rc == PR_ENOTFOUND)
         return ing_inject_fail(r, 422, "%s: there is no substitution for {{%.*s}}%s", where,
                                (int)PR_MIN(name.len, (size_t)80), name.ptr,
-                               is_handlebars(name) ? "; for a template, add \"syntax\": \"handlebars\"" : "");
+                               pr_slice_eq_str(name, MAIL_VIEW_NAME)
+                                   ? "; Postrider's own link needs keep.mail and feedback.unsubscribe.url"
+                               : is_handlebars(name) ? "; for a template, add \"syntax\": \"handlebars\""
+                                                     : "");
     return rc == 0 || ing_inject_fail(r, 413, "%s is too large", where);
 }
 

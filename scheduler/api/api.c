@@ -21,6 +21,7 @@
 enum { SILENT_MS = 10000 };
 
 struct totals {
+    uint64_t kept_messages, kept_bytes, kept_dropped;
     uint64_t stored_bytes, dictionaries, dictionary_bytes;
     uint64_t oldest_due_ms;
     uint64_t messages, bytes, held, ready, inflight, scheduled, by_age[SM_AGES];
@@ -44,6 +45,9 @@ static void add_bytes(struct totals *t, const struct sched_shard_view *v)
     uint64_t ready = PR_MIN(ready_of(v, left - held - inflight), left - held - inflight);
     t->bytes += left;
     t->stored_bytes += fsm_stored_bytes(&v->counters);
+    t->kept_messages += v->counters.kept.messages;
+    t->kept_bytes += v->counters.kept.bytes;
+    t->kept_dropped += v->counters.kept.dropped;
     t->dictionaries += v->counters.packing.dictionaries;
     t->dictionary_bytes += v->counters.packing.dictionary_bytes;
     t->bytes_by[SM_STATE_HELD] += held;
@@ -323,7 +327,8 @@ void sched_api_status(void *data, const struct pr_http_request *req, struct pr_h
     pr_json(b,
             J_OBJECT("queue", J_UINT("ready", t.ready), J_UINT("scheduled", t.scheduled), J_UINT("inflight", t.inflight),
                      J_UINT("held", t.held), J_UINT("messages", t.messages), J_UINT("bytes", t.bytes), J_UINT("due_ms", t.oldest_due_ms),
-                     J_UINT("stored_bytes", t.stored_bytes), J_UINT("dictionaries", t.dictionaries)),
+                     J_UINT("stored_bytes", t.stored_bytes), J_UINT("dictionaries", t.dictionaries),
+                     J_UINT("kept_messages", t.kept_messages), J_UINT("kept_bytes", t.kept_bytes), J_UINT("kept_dropped", t.kept_dropped)),
             J_UINT("commit_us", atomic_load(&n->commit_us)));
     sched_objective_write(n, b);
     write_peers(n, b);

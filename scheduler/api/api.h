@@ -73,6 +73,9 @@ struct json_t *sched_api_own_status(struct node *n);
 void sched_api_messages(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_message(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_content(void *data, const struct pr_http_request *req, struct pr_http_response *out);
+void sched_api_letter(void *data, const struct pr_http_request *req, struct pr_http_response *out);
+void sched_api_copy(void *data, const struct pr_http_request *req, struct pr_http_response *out);
+void sched_api_resend(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_shape(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_destinations(void *data, const struct pr_http_request *req, struct pr_http_response *out);
 void sched_api_sources(void *data, const struct pr_http_request *req, struct pr_http_response *out);
@@ -259,5 +262,11 @@ void sched_api_inbox(void *data, const struct pr_http_request *req, struct pr_ht
 void sched_dest_replies(const struct node *n, struct pr_slice name, struct replies *ret);
 /* Appends the members "outcomes" and, if all is set, "replies". */
 void sched_dest_replies_write(const struct replies *r, bool all, struct pr_buf *b);
+
+/* The message that the path names, if this node leads its shard. Otherwise the answer says why not, but for PR_ENOTFOUND. */
+PR_MUST_USE int sched_api_find_message(struct node *n, const struct pr_http_request *req, struct pr_http_response *out, uint32_t *ret_shard,
+                                       uint64_t *ret_id);
+/* The cause for which an attempt would drop the recipient, or "unknown"; NULL: it would not. */
+const char *sched_api_why_suppressed(struct node *n, const struct mail_envelope *e, const struct mail_rcpt *r);
 
 #endif

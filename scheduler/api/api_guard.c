@@ -475,5 +475,5 @@ void sched_api_conclude(void *data, const struct pr_http_request *req, const str
 
 bool sched_api_waits(const struct pr_http_route *route)
 {
-    return sched_operation_of(route)->role != API_OPEN;
+    return sched_operation_of(route)->role != API_OPEN || sched_operation_of(route)->content;
 }

@@ -1,7 +1,8 @@
-/* GET /api/v1/messages, /api/v1/messages/ID, /api/v1/messages/ID/content. */
+/* GET /api/v1/messages, /api/v1/messages/ID. */
 #include "common/base/alloc.h"
 #include "common/base/json.h"
 #include "common/conf/suppression.h"
+#include "common/mail/options.h"
 #include "common/mail/sender_data.h"
 #include "common/mail/routing_key.h"
 #include "common/sys/clock.h"
@@ -12,7 +13,7 @@
 #include "scheduler/api/gather.h"
 #include "scheduler/api/queue/filter.h"
 #include "scheduler/api/tenant_access.h"
-#include "scheduler/storage/queue/content_read.h"
+#include "scheduler/storage/queue/kept/kept_rows.h"
 #include "scheduler/storage/queue/suppress_read.h"
 #include "scheduler/shard/reports/shard_list.h"
 
@@ -22,11 +23,11 @@ static const char *const status_names[MAIL_RCPT_STATUS_NR] = {"pending", "delive
 static const char *const notify_names[] = {"never", "success", "failure", "delay"};
 
 /* The cause for which the next attempt would drop the recipient; NULL: it would not. */
-static const char *find_cause(struct node *n, const struct pr_config *c, const struct api_row *row,
+static const char *find_cause(struct node *n, const struct pr_config *c, const struct mail_envelope *e,
                               const struct mail_rcpt *r)
 {
     const struct mail_suppress_rules rules = pr_conf_suppression_rules(c);
-    bool applies = pr_conf_suppression_on(c) && pr_mail_is_suppressible(&row->envelope);
+    bool applies = pr_conf_suppression_on(c) && pr_mail_is_suppressible(e);
     if (!applies || r->status != MAIL_RCPT_PENDING)
         return NULL;
     const struct list_facts list = sched_list_facts(&n->replicas);
@@ -34,7 +35,7 @@ static const char *find_cause(struct node *n, const struct pr_config *c, const s
         return "unknown";
     struct shard *zero = n->replicas.of[0];
     const struct suppress_source in = {sched_shard_stage(zero), NULL, true, sched_shard_stored_now_ms(zero)};
-    struct mail_suppress_query q = pr_mail_suppress_query_of(&row->envelope);
+    struct mail_suppress_query q = pr_mail_suppress_query_of(e);
     enum mail_cause cause;
     q.address = r->address;
     q.own = pr_conf_own_tenants(c);
@@ -42,10 +43,10 @@ static const char *find_cause(struct node *n, const struct pr_config *c, const s
     return rc == 0 ? pr_mail_cause_names[cause] : rc == PR_ENOTFOUND ? NULL : "unknown";
 }
 
-static const char *why_suppressed(struct node *n, const struct api_row *row, const struct mail_rcpt *r)
+const char *sched_api_why_suppressed(struct node *n, const struct mail_envelope *e, const struct mail_rcpt *r)
 {
     struct pr_config *c = sched_node_config(n);
-    const char *cause = find_cause(n, c, row, r);
+    const char *cause = find_cause(n, c, e, r);
     pr_config_unref(c);
     return cause;
 }
@@ -121,7 +122,7 @@ static const char *why_not_exportable(const struct api_row *row)
         return "it needs REQUIRETLS or BINARYMIME";
     if (e->timing.by_mode == MAIL_BY_RETURN || (e->timing.release.ms != 0 && row->attempts == 0))
         return "it has a release time or a deadline";
-    return e->placeholder.len > 0 ? "its unsubscribe links are made on delivery" : NULL;
+    return pr_mail_has_own_links(e) ? "its links are made on delivery" : NULL;
 }
 
 static bool waits_at_suspended(const struct node *n, const struct api_row *row)
@@ -163,7 +164,7 @@ static void write_row(struct pr_buf *b, struct node *n, const struct api_row *ro
         for (size_t i = 0; i < row->groups[g].n_rcpts; i++) {
             const struct api_recipient *r = &row->recipients[g][i];
             write_recipient(b, &row->groups[g].rcpts[i], pr_mail_key_transport(row->groups[g].domain),
-                            f == NULL ? why_suppressed(n, row, &row->groups[g].rcpts[i]) : NULL);
+                            f == NULL ? sched_api_why_suppressed(n, e, &row->groups[g].rcpts[i]) : NULL);
             if (f != NULL && sched_api_names_recipients(f))
                 pr_json(b, J_BOOL("selected", sched_api_selects(f, row, g, i)));
             pr_json(b, J_IF(r->held, J_BOOL("held", true)), J_IF(r->deleted, J_BOOL("ending", true)), J_CLOSE_OBJECT);
@@ -250,18 +251,22 @@ void sched_api_messages(void *data, const struct pr_http_request *req, struct pr
 static void write_ended(struct node *n, uint32_t shard, uint64_t id, struct pr_http_response *out)
 {
     struct pr_buf text = {0};
+    struct pr_arena arena = {0};
+    struct kept_mail kept;
     enum sched_history_end how;
     if (sched_history_end(sched_shard_history(n->replicas.of[shard]), id, &how, &text))
         pr_http_error(out, 404, sched_history_end_names[how], "not in the queue any more: %s%s%s",
                       sched_history_end_names[how], text.len > 0 ? ": " : "", pr_buf_cstr(&text));
+    else if (pr_kept_read(sched_shard_stage(n->replicas.of[shard]), id, &arena, &kept) == 0)
+        pr_http_error(out, 404, "not_found", "not in the queue any more, but kept: see `postrider msg trace` and `msg cat`");
     else
         sched_api_error_reply(out, PR_ENOTFOUND);
+    pr_arena_fini(&arena);
     pr_buf_fini(&text);
 }
 
-/* Finds the message named in the path, if this node leads its shard; otherwise the answer says why not. A tenant
- * does not know the nodes, so its request is passed on. */
-static int find_message(struct node *n, const struct pr_http_request *req, struct pr_http_response *out, uint32_t *ret_shard,
+/* A tenant does not know the nodes, so its request is passed on. */
+int sched_api_find_message(struct node *n, const struct pr_http_request *req, struct pr_http_response *out, uint32_t *ret_shard,
                         uint64_t *ret_id)
 {
     if (sched_api_parse_id(n, pr_http_tail(req), ret_shard, ret_id, out) != 0)
@@ -270,11 +275,9 @@ static int find_message(struct node *n, const struct pr_http_request *req, struc
     bool here = sched_api_holds(n, *ret_shard);
     if (here && sched_tenant_owns(n, tenant, *ret_shard, *ret_id))
         return 0;
-    if (here)
-        sched_api_error_reply(out, PR_ENOTFOUND);
-    else if (tenant.len > 0)
+    if (!here && tenant.len > 0)
         sched_forward_to_leader(n, *ret_shard, req, out);
-    else
+    else if (!here)
         sched_api_say_leader(n, *ret_shard, out);
     return here ? PR_ENOTFOUND : PR_ENOTLEADER;
 }
@@ -306,9 +309,12 @@ void sched_api_message(void *data, const struct pr_http_request *req, struct pr_
     struct api_row row;
     uint32_t shard;
     uint64_t id;
-    if (find_message(n, req, out, &shard, &id) != 0)
+    int rc = sched_api_find_message(n, req, out, &shard, &id);
+    if (rc == PR_ENOTFOUND)
+        sched_api_error_reply(out, rc);
+    if (rc != 0)
         return;
-    int rc = pr_qread_message(sched_shard_stage(n->replicas.of[shard]), id, &arena, &msg);
+    rc = pr_qread_message(sched_shard_stage(n->replicas.of[shard]), id, &arena, &msg);
     if (rc == 0)
         rc = sched_api_read_row(n->replicas.of[shard], &msg, &arena, &row);
     if (rc == 0) {
@@ -319,31 +325,6 @@ void sched_api_message(void *data, const struct pr_http_request *req, struct pr_
     } else if (rc == PR_ENOTFOUND) {
         write_ended(n, shard, id, out);
     } else {
-        sched_api_error_reply(out, rc);
-    }
-    pr_arena_fini(&arena);
-}
-
-void sched_api_content(void *data, const struct pr_http_request *req, struct pr_http_response *out)
-{
-    struct node *n = data;
-    struct pr_arena arena = {0};
-    struct qread_msg msg;
-    uint32_t shard;
-    uint64_t id;
-    if (find_message(n, req, out, &shard, &id) != 0)
-        return;
-    struct stage *stage = sched_shard_stage(n->replicas.of[shard]);
-    struct content_reader reader = {0};
-    int rc = pr_qread_message(stage, id, &arena, &msg);
-    for (uint32_t i = 0; rc == 0 && i < msg.n_chunks; i++)
-        rc = pr_content_read(&reader, stage, &msg, i, &out->body);
-    pr_content_reader_fini(&reader);
-    out->content_type = "message/rfc822";
-    sched_api_audit(n, req, "read content", pr_http_tail(req), PR_SLICE_LIT(""), rc == 0 ? 200 : 404);
-    if (rc != 0) {
-        pr_buf_clear(&out->body);
-        out->content_type = NULL;
         sched_api_error_reply(out, rc);
     }
     pr_arena_fini(&arena);

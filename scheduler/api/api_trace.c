@@ -12,6 +12,7 @@
 #include "common/mail/routing_key.h"
 #include "common/sys/clock.h"
 #include "scheduler/api/api.h"
+#include "scheduler/api/kept/api_kept.h"
 #include "scheduler/api/names/terms.h"
 #include "scheduler/api/routes/routes.h"
 #include "scheduler/api/tenant_access.h"
@@ -73,7 +74,7 @@ static void put_received(struct pr_buf *b, const struct about *a, const struct h
     size_t shown = 0;
     if (a->known)
         pr_json(b, J_SLICE("sender", v->sender), J_SLICE_IF("client_address", v->client_address), J_SLICE_IF("client_name", v->client_name),
-                J_SLICE_IF("helo", v->helo), J_SLICE_IF("protocol", v->protocol));
+                J_SLICE_IF("helo", v->helo), J_SLICE_IF("protocol", v->protocol), J_SLICE_IF("resend_of", v->resend_of));
     pr_json(b, J_SLICE_IF("message_id", e->text[3]), J_UINT("size", e->number), J_OPEN_ARRAY("recipients"));
     for (size_t g = 0; g < PR_ARRAY_LEN(a->groups); g++)
         /* Further groups may be recipients that replaced these later. */
@@ -347,6 +348,7 @@ void sched_api_trace(void *data, const struct pr_http_request *req, struct pr_ht
             continue;
         put_event(b, shard, &a, &e, sched_api_tenant(req).len > 0);
     }
+    sched_api_write_resends(n, shard, msg_id, b);
     /* begins: no event before the first one is missing. */
     pr_json(b, J_CLOSE_ARRAY, J_BOOL("begins", begins), J_CLOSE_OBJECT, J_END_LINE);
     pr_arena_fini(&a.arena);

@@ -44,6 +44,15 @@ void sched_api_page(void *data, const struct pr_http_request *req, struct pr_htt
         {"Cross-Origin-Opener-Policy", "same-origin"},
         {NULL, NULL},
     };
+    /* It has no origin and no access, and passes this policy on to the letter. */
+    static const struct pr_http_header_line of_frame[] = {
+        {"Content-Security-Policy",
+         "sandbox allow-scripts; default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; "
+         "img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'self'"},
+        {"Referrer-Policy", "no-referrer"},
+        {"X-DNS-Prefetch-Control", "off"},
+        {NULL, NULL},
+    };
     const struct pr_embedded *f = file_at(pr_http_path(req));
     (void)data;
     if (f == NULL) {
@@ -51,6 +60,6 @@ void sched_api_page(void *data, const struct pr_http_request *req, struct pr_htt
         return;
     }
     out->content_type = type_of(f->name);
-    out->headers = headers;
+    out->headers = strcmp(f->name, "frame.html") == 0 ? of_frame : headers;
     pr_buf_append(&out->body, f->bytes, f->len);
 }

@@ -5,6 +5,7 @@
 #include "scheduler/shard/customers.h"
 #include "scheduler/state/keyring.h"
 #include "scheduler/state/seal.h"
+#include "scheduler/storage/queue/kept/kept_rows.h"
 
 enum tenant_verdict sched_tenant_of_secret(struct node *n, struct pr_slice secret, struct pr_buf *ret_tenant)
 {
@@ -113,7 +114,8 @@ bool sched_tenant_owns(struct node *n, struct pr_slice tenant, uint32_t shard, u
     if (tenure_date_of_message(msg_id) < sched_tenure_start_ms(&n->replicas, tenant))
         return false;
     struct shard *s = n->replicas.of[shard];
-    struct pr_slice encoded = pr_qread_message(sched_shard_stage(s), msg_id, &arena, &msg) == 0
+    struct kept_mail kept;
+    struct pr_slice encoded = pr_kept_or_queued(sched_shard_stage(s), msg_id, &arena, &msg, &kept) == 0
                                   ? msg.envelope
                                   : remembered_envelope(sched_shard_history(s), msg_id, &arena);
     bool owns = encoded.len > 0 && pr_wire_envelope_decode(encoded, &arena, &envelope) == 0 &&

@@ -18,6 +18,8 @@ void sched_pass_free(struct pass *p)
     pr_buf_fini(&p->cursor);
     pr_buf_fini(&p->counted);
     pr_buf_fini(&p->unsettled);
+    pr_buf_fini(&p->kept_cursor);
+    pr_buf_fini(&p->kept_counted);
     pr_free(p);
 }
 
@@ -150,7 +152,7 @@ static const struct {
 } phases[] = {
     {sched_pass_ban_dictionaries, ZERO_FIRST, true},
     {sched_pass_dictionaries, ZERO_FIRST, false},
-    {sched_pass_mail, ZERO_FIRST, true},
+    {sched_pass_mail, ZERO_FIRST, false},
     {sched_pass_events, ZERO_FIRST, false},
     {sched_pass_notes, ZERO_FIRST, true},
     {sched_pass_replies, ZERO_LAST, true},

@@ -47,6 +47,8 @@ struct pass {
     struct pr_map retired;   /* dictionaries by id */
     struct pr_buf unsettled; /* keys of messages that were edited, or could not be */
     unsigned rounds;
+    struct pr_buf kept_cursor, kept_counted; /* pass_kept.c, which runs in each round */
+    uint64_t last_kept;
 };
 void sched_pass_free(struct pass *p); /* NULL is a no-op */
 /* Works for some milliseconds, and waits for its commits. */
@@ -71,6 +73,8 @@ PR_MUST_USE int sched_pass_walk_kind(struct pass *p, enum pr_row_kind kind, pass
 PR_MUST_USE int sched_pass_ban_dictionaries(struct pass *p);
 PR_MUST_USE int sched_pass_dictionaries(struct pass *p);
 PR_MUST_USE int sched_pass_mail(struct pass *p);
+/* Part of that, for the ids below `end`. */
+PR_MUST_USE int sched_pass_kept(struct pass *p);
 PR_MUST_USE int sched_pass_events(struct pass *p);
 PR_MUST_USE int sched_pass_notes(struct pass *p);
 PR_MUST_USE int sched_pass_replies(struct pass *p);

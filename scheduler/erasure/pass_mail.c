@@ -218,9 +218,12 @@ int sched_pass_mail(struct pass *p)
     if (p->end == 0)
         p->end = (sched_shard_stored_now_ms(p->replica) + 1) << CMD_ID_TIME_SHIFT;
     struct key end = pr_key_msg(p->end);
-    PR_TRY(sched_pass_walk(p, KV_MSG, key_slice(&end), on_message));
+    if (sched_match_has_people(&p->match)) /* a deleted tenant has none */
+        PR_TRY(sched_pass_walk(p, KV_MSG, key_slice(&end), on_message));
     PR_TRY(sched_pass_commit(p));
     PR_TRY(settle(p));
+    PR_TRY(sched_pass_kept(p));
+    PR_TRY(sched_pass_commit(p));
     p->end = 0;
     if (++p->rounds == 1)
         return PR_EAGAIN;

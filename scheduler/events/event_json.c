@@ -94,7 +94,7 @@ static void put_message(uint32_t shard, const struct event *e, struct pr_buf *ou
     pr_mail_sender_data_json(&v->data, out);
     put_time(out, "received", e->received_ms);
     if (e->kind == MAIL_EVENT_ACCEPTED)
-        pr_json(out, J_SLICE_IF("client", v->client_address));
+        pr_json(out, J_SLICE_IF("client", v->client_address), J_SLICE_IF("resend_of", v->resend_of));
 }
 
 static void put_sending_domain(const struct event *e, struct pr_buf *out)

@@ -7,6 +7,7 @@
 #include "common/sys/clock.h"
 #include "scheduler/events/retention.h"
 #include "scheduler/member/placement.h"
+#include "scheduler/shard/kept/shard_kept.h"
 #include "scheduler/shard/mail/shard_admission.h"
 #include "scheduler/storage/store/kv.h"
 #include "scheduler/storage/store/stage.h"
@@ -99,7 +100,7 @@ static void yield_events(struct node *n, const struct cluster_map *map, uint64_t
 void sched_node_watch_disk(struct node *n)
 {
     struct statvfs fs;
-    uint64_t used = 0, blobs = 0, log = 0, debt = 0, count = 0, history = 0;
+    uint64_t used = 0, blobs = 0, log = 0, debt = 0, count = 0, history = 0, kept = 0;
     bool stalled = false;
     if (statvfs(n->config->data_dir, &fs) == 0)
         n->free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
@@ -115,6 +116,7 @@ void sched_node_watch_disk(struct node *n)
         struct sched_shard_view v;
         sched_shard_view(n->replicas.of[i], &v);
         log += v.raft.log_file_bytes;
+        kept += v.counters.kept.bytes;
         count++;
     }
     pr_metric_set(n->metrics, SM_STORAGE_BYTES, 0, 0, 0, (int64_t)(used > blobs ? used - blobs : 0));
@@ -132,9 +134,13 @@ void sched_node_watch_disk(struct node *n)
     REPLICAS_EACH (i, &n->replicas)
         sched_shard_set_admission(n->replicas.of[i], level == ADMIT ? level_by_replicas(n, map, i) : level);
     count = PR_MAX(count, UINT64_C(1)); /* the first replica may have come meanwhile */
-    REPLICAS_EACH (i, &n->replicas)
-        sched_shard_set_space(n->replicas.of[i], (least_free(n, map, i) + history) / count,
-                              (used - PR_MIN(used, history) + log) / count);
+    REPLICAS_EACH (i, &n->replicas) {
+        const uint64_t spare = level_by_replicas(n, map, i) == REFUSE_FULL ? 0 : least_free(n, map, i);
+        sched_shard_set_space(n->replicas.of[i], (least_free(n, map, i) + history + kept) / count,
+                              (used - PR_MIN(used, history + kept) + log) / count);
+        /* No more than is free, so it shrinks long before mail is refused, and there is room to compact it. */
+        sched_shard_kept_set_room(n->replicas.of[i], PR_MIN(n->config->keep.size_bytes, spare) / count);
+    }
     if (history > 0 && n->free_bytes + used + log >= n->config->queue.free_space_low) /* otherwise it would not help */
         yield_events(n, map, count);
     sched_cluster_map_unref(map);

@@ -43,6 +43,7 @@ struct shard {
     /* Other threads use these too. */
     _Atomic bool leading;
     _Atomic unsigned admission;
+    _Atomic uint64_t kept_room; /* shard_kept.c */
     _Atomic uint64_t boot_to_queue_ms; /* queue time minus pr_clock_boot, which no step of the wall clock changes */
     pthread_mutex_t lock;              /* protects the view */
     struct sched_shard_view view;
@@ -101,6 +102,7 @@ struct shard {
     struct shard_suppress *suppress;
     struct shard_untimely *untimely;
     struct shard_sweep *sweep;
+    struct shard_kept *kept;
     struct shard_take_back *take_back;
     struct shard_tenants *tenants;
     struct shard_tls_reports *tls_reports;

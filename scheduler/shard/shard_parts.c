@@ -73,6 +73,7 @@ const struct shard_part *const sched_shard_parts[] = {
     &sched_shard_members_part, /* starts the gate */
     &sched_shard_held_part,
     &sched_shard_sweep_part,
+    &sched_shard_kept_part,
     &sched_shard_index_part,
     &sched_shard_life_part,
     &sched_shard_silences_part,

@@ -41,7 +41,7 @@ extern const struct shard_part sched_shard_batch_part, sched_shard_blocked_part,
     sched_shard_watchdog_part, sched_shard_writes_part;
 extern const struct shard_part sched_shard_campaigns_part, sched_shard_room_part, sched_shard_stand_in_part;
 extern const struct shard_part sched_shard_cancels_part, sched_shard_catch_up_part, sched_shard_hours_part;
-extern const struct shard_part sched_shard_index_part, sched_shard_readers_part;
+extern const struct shard_part sched_shard_index_part, sched_shard_kept_part, sched_shard_readers_part;
 extern const struct shard_part sched_shard_pools_part, sched_shard_pool_changes_part, sched_shard_slow_paths_part;
 extern const struct shard_part sched_shard_admission_part, sched_shard_queued_part;
 extern const struct shard_part sched_shard_actions_part, sched_shard_take_back_part, sched_shard_untimely_part;

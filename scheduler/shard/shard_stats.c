@@ -90,6 +90,7 @@ static void make_report(struct shard *s)
                                   .revision = v->revision,
                                   .messages = v->counters.messages,
                                   .bytes = fsm_stored_bytes(&v->counters) + v->counters.upload_bytes +
+                                           v->counters.kept.bytes +
                                            v->counters.packing.dictionary_bytes * DICTIONARY_COPIES,
                                   .changing = v->members.changing};
     for (size_t i = 0; i < v->members.n && r.n < WIRE_REPLICAS_MAX; i++) {

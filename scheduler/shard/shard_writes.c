@@ -131,7 +131,7 @@ static struct admin_request *propose(struct shard *s, struct sender *x, struct p
     r->command = c;
     bool valid = pr_cmd_reader_init(&reader, pr_arena_dup(&r->edit_arena, entry)) == 0 &&
                  pr_cmd_reader_next(&reader, &r->edit_arena, c, &found) == 0 && found;
-    if (valid && (c->type == CMD_HEARD || c->type == CMD_EVENTS || c->type == CMD_READERS ||
+    if (valid && (c->type == CMD_HEARD || c->type == CMD_EVENTS || c->type == CMD_READERS || c->type == CMD_KEPT ||
                   (c->type == CMD_JOURNAL && c->journal.op == CMD_JOURNAL_REPLAY) ||
                   (c->type == CMD_STATS && belongs(s, ROW_STATS))))
         sched_shard_commit(s, r);

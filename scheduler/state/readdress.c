@@ -120,6 +120,8 @@ void sched_readdress_add(struct readdress *r, enum mail_rewrite_what what, struc
 
 void sched_readdress_add_transport(struct readdress *r, struct pr_slice address) { add_transport(r, false, address); }
 
+void sched_readdress_add_sender_transport(struct readdress *r, struct pr_slice sender) { add_transport(r, true, sender); }
+
 const struct pr_slice *sched_readdress_sender_transport(const struct readdress *r, struct pr_slice sender)
 {
     return pr_map_get_str(&r->sender_transports, sender);

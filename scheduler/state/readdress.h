@@ -23,6 +23,7 @@ const struct pr_slice *sched_readdress_find(const struct readdress *r, enum mail
 void sched_readdress_add_transport(struct readdress *r, struct pr_slice address);
 const struct pr_slice *sched_readdress_transport(const struct readdress *r, struct pr_slice address);
 /* The same for routing.sender_tables. It is added with what a sender is rewritten to. */
+void sched_readdress_add_sender_transport(struct readdress *r, struct pr_slice sender);
 const struct pr_slice *sched_readdress_sender_transport(const struct readdress *r, struct pr_slice sender);
 /* The same for ingress.hosted.route, which is empty for an address in a domain that ingress.hosted.tables do not have. It is added with
  * what a recipient is rewritten to, if that is in another domain. */

@@ -74,6 +74,7 @@ static const struct conf_lost_rule rules[] = {
     {"queue.commit_in_flight", 0, CONF_LOST_DEFAULT, DEFAULT},
     {"events.consumers[].name", S, CONF_LOST_DEFAULT, DEFAULT},
     {"events.consumers[].", 0, CONF_LOST_PART, "this consumer waits"},
+    {"keep.", I | S, CONF_LOST_DEFAULT, DEFAULT},
     {"timing.", I, CONF_LOST_DEFAULT, DEFAULT},
     {"reports.templates[].", 0, CONF_LOST_PART, "these texts for reports are not used"},
     {"reports.", S, CONF_LOST_DEFAULT, DEFAULT},

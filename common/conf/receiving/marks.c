@@ -4,6 +4,7 @@
 
 #include "common/mail/mime/mime.h"
 #include "common/mail/mime/signers.h"
+#include "common/mail/options.h"
 #include "common/mail/protections.h"
 
 static struct principal with_marks(const struct pr_conf_marks *m)
@@ -42,6 +43,8 @@ void pr_conf_marks_header(const struct pr_config *c, const struct mail_envelope 
 {
     /* Mail that comes back without a class would bypass opt-outs. */
     bool names_class = e->class_ != MAIL_CLASS_NORMAL || e->audience != MAIL_AUDIENCE_INDIVIDUAL;
+    struct pr_buf options = {0};
+    pr_mail_options_write(e->data.options, &options);
     const struct pr_slice said[MAIL_FIELD_NR] = {
         [MAIL_MARK_TENANT] = pr_slice_eq_str(e->tenant, "default") && !any_tenant ? pr_slice("", 0) : e->tenant,
         [MAIL_MARK_CLASS] = pr_slice_str(names_class ? pr_mail_class_names[e->class_] : ""),
@@ -50,10 +53,12 @@ void pr_conf_marks_header(const struct pr_config *c, const struct mail_envelope 
         [MAIL_FIELD_METADATA] = e->data.metadata,
         [MAIL_FIELD_TAGS] = e->data.tags,
         [MAIL_FIELD_PLACEHOLDER] = e->placeholder,
+        [MAIL_FIELD_OPTIONS] = pr_buf_slice(&options),
     };
     for (unsigned i = 0; i < MAIL_FIELD_NR && e->submitted; i++)
         if (said[i].len > 0 && c->ingress.mark_fields[i].n > 0)
             pr_mail_field_text(c->ingress.mark_fields[i].names[0], said[i], out);
+    pr_buf_fini(&options);
     if (c->dkim.n_keys > 0 || pr_mail_signers_stored(e->signers).len > 0)
         pr_mail_signers_write(e->signers, out);
     pr_mail_protections_write(e->protections, out);

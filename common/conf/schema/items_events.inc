@@ -5,7 +5,7 @@
     {.path = "events.subjects", .type = CONF_BOOL, FIELD(events.subjects), .def = "true",
      .help = "Store the first 120 bytes of the subject of submitted mail. `postrider msg find ADDRESS` shows them to "
              "those who may read content."},
-    {.path = "events.keep", .type = CONF_DURATION, FIELD(events.keep_ms), .def = "7d", MS, .min = SECOND, .max = 3660 * DAY,
+    {.path = "events.keep", .type = CONF_DURATION, FIELD(events.keep_ms), .def = "45d", MS, .min = SECOND, .max = 3660 * DAY,
      .help = "Older events are dropped, once all consumers have read them."},
     {.path = "events.size", .type = CONF_SIZE, FIELD(events.size_bytes), .def = "16GiB", .min = MIB(1), .max = GIB(102400),
      .help = "Above this size, for all shards of a scheduler together and before compression, the oldest events are dropped, even if a consumer has "
@@ -13,3 +13,14 @@
     {.path = "events.yield_to_mail", .type = CONF_BOOL, FIELD(events.yield_to_mail), .def = "true",
      .help = "Drop the oldest events, also those in the files of consumers, when free space nears queue.free_space.low, so that "
              "mail is not refused."},
+    SECTION("keep", "Submitted mail that is kept after it has left the queue, to be shown or sent again."),
+    {.path = "keep.mail", .type = CONF_ENTRIES, FIELDS(keep.rules, keep.n_rules), .max = 1000,
+     .help = "The first entry that fits a message counts. Without one, it is not kept."},
+    {.path = "keep.mail[].tenants", .type = CONF_STRING, .flags = CONF_F_LIST, LIST_IN(pr_conf_keep, tenants.names, tenants.n), .max = 64,
+     .def_help = "all", .help = "Only these tenants' mail."},
+    {.path = "keep.mail[].classes", .type = CONF_CHOICE, .flags = CONF_F_LIST | CONF_F_REQUIRED, LIST_IN(pr_conf_keep, classes.names, classes.n),
+     .choices = "transactional|normal|bulk", .help = "Mail of these classes. Links in password resets are secrets."},
+    {.path = "keep.mail[].for", .type = CONF_DURATION, .flags = CONF_F_REQUIRED, IN(pr_conf_keep, for_ms), MS, .max = 3660 * DAY,
+     .help = "How long after its last recipient has finished; 0: not at all. A change applies to new mail."},
+    {.path = "keep.size", .type = CONF_SIZE, FIELD(keep.size_bytes), .def = "50GiB", .max = GIB(102400),
+     .help = "Above this size, for all shards of a scheduler together, the oldest kept mail is dropped. 0 drops all of it."},

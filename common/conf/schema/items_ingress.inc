@@ -239,6 +239,7 @@
     MARK_FIELDS("tags", MAIL_FIELD_TAGS, "X-Postrider-Tags", "Comma-separated tags, included in every event of the message."),
     MARK_FIELDS("unsubscribe_placeholder", MAIL_FIELD_PLACEHOLDER, "X-Postrider-Unsubscribe",
                 "Body text to be replaced by each recipient's unsubscribe link."),
+    MARK_FIELDS("options", MAIL_FIELD_OPTIONS, "X-Postrider-Options", "Comma-separated options of the message, such as never-keep."),
     MARK_FIELDS("into_metadata", MAIL_FIELD_COPIED, "",
                 "Fields that are copied into the metadata under their names, like X-Listmonk-Campaign. They stay in the message."),
     {.path = "ingress.dialects", .type = CONF_CHOICE, .flags = CONF_F_LIST, FIELDS(ingress.dialects.names, ingress.dialects.n), .def = "",

@@ -81,6 +81,7 @@ static bool is_for_data(unsigned mark, const char *name)
 {
     static const char *const ours[MAIL_FIELD_NR] = {[MAIL_FIELD_METADATA] = "X-Postrider-Metadata",
                                                     [MAIL_FIELD_TAGS] = "X-Postrider-Tags",
+                                                    [MAIL_FIELD_OPTIONS] = "X-Postrider-Options",
                                                     [MAIL_FIELD_PLACEHOLDER] = "X-Postrider-Unsubscribe"};
     return ours[mark] != NULL && pr_slice_ieq_str(pr_slice_str(name), ours[mark]);
 }

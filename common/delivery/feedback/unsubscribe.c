@@ -9,7 +9,7 @@ enum { VERSION = 1, TAG_LEN = 16, PLAIN_MIN = 23, PLAIN_MAX = UNSUBSCRIBE_TOKEN_
 enum { FOLD_AT = 76 };
 
 /* Each use has its own key, so that the field's token does not work as a link. */
-static const char for_link[] = "unsubscribe", for_field[] = "recipient", for_relay[] = "relay";
+static const char for_link[] = "unsubscribe", for_field[] = "recipient", for_relay[] = "relay", for_view[] = "view";
 
 /* Encrypting writes the tag, decrypting checks it. */
 static bool run_cipher(struct pr_slice secret, const char *use, bool encrypt, struct pr_slice in, uint8_t tag[TAG_LEN],
@@ -153,6 +153,20 @@ bool pr_unsubscribe_read(const struct feedback_keys *keys, struct pr_slice token
                          struct unsubscribe_wish *ret)
 {
     return read_token(keys, for_link, token, room, ret);
+}
+
+bool pr_view_link(const struct feedback_keys *keys, const struct unsubscribe_wish *w, struct pr_slice url, struct pr_buf *out)
+{
+    const size_t before = out->len;
+    pr_buf_printf(out, "%.*s%s" VIEW_LINK_PREFIX, PR_SLICE_ARG(url), pr_slice_iends(url, PR_SLICE_LIT("/")) ? "" : "/");
+    const bool made = make_token(keys, for_view, w, out);
+    out->len = made ? out->len : before;
+    return made;
+}
+
+bool pr_view_read(const struct feedback_keys *keys, struct pr_slice token, struct pr_buf *room, struct unsubscribe_wish *ret)
+{
+    return read_token(keys, for_view, token, room, ret);
 }
 
 bool pr_relay_token(const struct feedback_keys *keys, const struct unsubscribe_wish *w, struct pr_buf *out)

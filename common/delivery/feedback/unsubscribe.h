@@ -47,6 +47,10 @@ PR_MUST_USE bool pr_recipient_field_read(const struct feedback_keys *keys, struc
 PR_MUST_USE bool pr_relay_token(const struct feedback_keys *keys, const struct unsubscribe_wish *w, struct pr_buf *out);
 PR_MUST_USE bool pr_relay_token_read(const struct feedback_keys *keys, struct pr_slice token, struct pr_buf *room,
                                      struct unsubscribe_wish *ret);
+/* The link to a reader's copy is URL/view.TOKEN. Its wish has the message's view_key in the place of the campaign. */
+#define VIEW_LINK_PREFIX "view."
+PR_MUST_USE bool pr_view_link(const struct feedback_keys *keys, const struct unsubscribe_wish *w, struct pr_slice url, struct pr_buf *out);
+PR_MUST_USE bool pr_view_read(const struct feedback_keys *keys, struct pr_slice token, struct pr_buf *room, struct unsubscribe_wish *ret);
 /* Does the body of a POST say List-Unsubscribe=One-Click, URL-encoded or as multipart/form-data? */
 bool pr_unsubscribe_is_asked(struct pr_slice body);
 

@@ -16,15 +16,16 @@ bool pr_mail_placeholder_valid(struct pr_slice text)
     return text.len >= MAIL_PLACEHOLDER_MIN && text.len <= MAIL_PLACEHOLDER_MAX;
 }
 
-void pr_mail_filler_init(struct mail_filler *f, struct pr_slice placeholder, struct pr_slice value)
+void pr_mail_filler_add(struct mail_filler *f, struct pr_slice placeholder, struct pr_slice value)
 {
-    pr_assert(pr_mail_placeholder_valid(placeholder));
-    *f = (struct mail_filler){.placeholder = placeholder, .value = value};
+    pr_assert(pr_mail_placeholder_valid(placeholder) && f->n < MAIL_PLACEHOLDERS_MAX);
+    struct mail_filling *x = &f->fillings[f->n++];
+    *x = (struct mail_filling){.placeholder = placeholder, .value = value};
     for (size_t i = 1, n = 0; i < placeholder.len; i++) {
         while (n > 0 && placeholder.ptr[i] != placeholder.ptr[n])
-            n = f->fallback[n - 1];
+            n = x->fallback[n - 1];
         n += placeholder.ptr[i] == placeholder.ptr[n];
-        f->fallback[i] = (unsigned char)n;
+        x->fallback[i] = (unsigned char)n;
     }
 }
 
@@ -34,49 +35,56 @@ void pr_mail_filler_begin(struct mail_filler *f, enum mail_entity_encoding from,
     f->to = to;
     if (to != NULL)
         to->decoded = from == MAIL_ENTITY_QP;
-    f->matched = f->n_held = 0;
+    for (size_t i = 0; i < f->n; i++)
+        f->fillings[i].matched = 0;
+    f->n_held = 0;
     f->bits = f->n_bits = 0;
 }
 
 /* ---- decoded octets ---- */
 
-static void emit(const struct mail_filler *f, struct pr_slice text, struct pr_buf *out)
+// NOLINTBEGIN(misc-no-recursion): as deep as there are placeholders
+static void search_from(struct mail_filler *f, size_t i, struct pr_slice text, struct pr_buf *out);
+
+static void give_up(struct mail_filler *f, size_t i, size_t keep, struct pr_buf *out)
 {
-    if (f->to != NULL && text.len > 0)
-        pr_mail_recode_text(f->to, text, out);
+    struct mail_filling *x = &f->fillings[i];
+    search_from(f, i + 1, pr_slice_head(x->placeholder, x->matched - keep), out);
+    x->matched = keep;
 }
 
-static void give_up(struct mail_filler *f, size_t keep, struct pr_buf *out)
+static void match(struct mail_filler *f, size_t i, char c, struct pr_buf *out)
 {
-    emit(f, pr_slice_head(f->placeholder, f->matched - keep), out);
-    f->matched = keep;
-}
-
-static void match(struct mail_filler *f, char c, struct pr_buf *out)
-{
-    while (f->matched > 0 && f->placeholder.ptr[f->matched] != c)
-        give_up(f, f->fallback[f->matched - 1], out);
-    if (f->placeholder.ptr[f->matched] != c) {
-        emit(f, pr_slice(&c, 1), out);
-    } else if (++f->matched == f->placeholder.len) {
+    struct mail_filling *x = &f->fillings[i];
+    while (x->matched > 0 && x->placeholder.ptr[x->matched] != c)
+        give_up(f, i, x->fallback[x->matched - 1], out);
+    if (x->placeholder.ptr[x->matched] != c) {
+        search_from(f, i + 1, pr_slice(&c, 1), out);
+    } else if (++x->matched == x->placeholder.len) {
         bool room = f->filled < MAIL_FILLINGS_MAX;
-        emit(f, room ? f->value : f->placeholder, out);
         f->filled += room;
-        f->matched = 0;
+        x->matched = 0;
+        search_from(f, i + 1, room ? x->value : x->placeholder, out);
     }
 }
 
-static void search(struct mail_filler *f, struct pr_slice text, struct pr_buf *out)
+static void search_from(struct mail_filler *f, size_t i, struct pr_slice text, struct pr_buf *out)
 {
-    while (text.len > 0) {
-        struct pr_slice other = pr_slice_head(text, f->matched > 0 ? 0 : pr_slice_find(text, f->placeholder.ptr[0]));
+    if (i == f->n && f->to != NULL && text.len > 0)
+        pr_mail_recode_text(f->to, text, out);
+    while (i < f->n && text.len > 0) {
+        const struct mail_filling *x = &f->fillings[i];
+        struct pr_slice other = pr_slice_head(text, x->matched > 0 ? 0 : pr_slice_find(text, x->placeholder.ptr[0]));
         if (other.len > 0)
-            emit(f, other, out);
+            search_from(f, i + 1, other, out);
         else
-            match(f, text.ptr[0], out);
+            match(f, i, text.ptr[0], out);
         text = pr_slice_from(text, other.len > 0 ? other.len : 1);
     }
 }
+// NOLINTEND(misc-no-recursion)
+
+static void search(struct mail_filler *f, struct pr_slice text, struct pr_buf *out) { search_from(f, 0, text, out); }
 
 /* ---- quoted-printable (RFC 2045 6.7) ---- */
 
@@ -101,7 +109,7 @@ static void hold(struct mail_filler *f, char c, struct pr_buf *out)
     f->held[f->n_held++] = c;
     if (pr_hex_unescape('=', pr_slice(f->held, f->n_held), &octet)) {
         f->n_held = 0;
-        match(f, octet, out);
+        search(f, pr_slice(&octet, 1), out);
     } else if (f->n_held == sizeof f->held || (f->n_held >= ESCAPE_LEN && !holds_soft_break(f))) {
         release(f, out);
     }
@@ -174,5 +182,6 @@ void pr_mail_filler_finish(struct mail_filler *f, struct pr_buf *out)
     if (holds_soft_break(f))
         f->n_held = 0;
     release(f, out);
-    give_up(f, 0, out);
+    for (size_t i = 0; i < f->n; i++)
+        give_up(f, i, 0, out);
 }

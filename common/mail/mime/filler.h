@@ -1,4 +1,4 @@
-/* filler.h - replaces a placeholder in the body of one MIME part while it streams by, whatever its transfer encoding.
+/* filler.h - replaces placeholders in the body of one MIME part while it streams by, whatever its transfer encoding.
  *
  * The caller splits the body into text and line ends, as for recode.h. The result does not depend on how the text is
  * split.
@@ -14,6 +14,7 @@ enum {
     MAIL_PLACEHOLDER_MIN = 3,
     MAIL_PLACEHOLDER_MAX = 100,
     MAIL_FILLINGS_MAX = 100, /* in a message, so that it cannot grow without a limit; further placeholders stay */
+    MAIL_PLACEHOLDERS_MAX = 2,
     MAIL_FILLER_HELD = 16,
 };
 
@@ -21,11 +22,14 @@ enum {
 bool pr_mail_placeholder_valid(struct pr_slice text);
 
 struct mail_filler {
-    struct pr_slice placeholder, value;
     unsigned filled; /* in the message so far; the caller resets it */
     /* Private. */
-    unsigned char fallback[MAIL_PLACEHOLDER_MAX]; /* for each prefix: the longest shorter prefix that ends it */
-    size_t matched;
+    struct mail_filling {
+        struct pr_slice placeholder, value;
+        unsigned char fallback[MAIL_PLACEHOLDER_MAX]; /* for each prefix: the longest shorter prefix that ends it */
+        size_t matched;
+    } fillings[MAIL_PLACEHOLDERS_MAX]; /* each searches what the one before has let pass */
+    size_t n;
     enum mail_entity_encoding from;
     struct mail_recoder *to;
     char held[MAIL_FILLER_HELD]; /* quoted-printable: an escape that is not complete */
@@ -33,8 +37,8 @@ struct mail_filler {
     unsigned bits, n_bits; /* base64 */
 };
 
-/* The placeholder must be valid. */
-void pr_mail_filler_init(struct mail_filler *f, struct pr_slice placeholder, struct pr_slice value);
+/* A zeroed filler has none. The placeholder must be valid. */
+void pr_mail_filler_add(struct mail_filler *f, struct pr_slice placeholder, struct pr_slice value);
 /* A body begins. `to` encodes the result; NULL: the placeholders are only counted, and `out` is not used. */
 void pr_mail_filler_begin(struct mail_filler *f, enum mail_entity_encoding from, struct mail_recoder *to);
 void pr_mail_filler_text(struct mail_filler *f, struct pr_slice text, struct pr_buf *out);

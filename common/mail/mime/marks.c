@@ -7,7 +7,7 @@
 const char *const pr_mail_mark_names[MAIL_FIELD_NR] = {
     [MAIL_MARK_TENANT] = "tenant", [MAIL_MARK_CLASS] = "class", [MAIL_MARK_CAMPAIGN] = "campaign", [MAIL_MARK_POOL] = "pool",
     [MAIL_FIELD_METADATA] = "metadata", [MAIL_FIELD_TAGS] = "tags", [MAIL_FIELD_PLACEHOLDER] = "unsubscribe_placeholder",
-    [MAIL_FIELD_COPIED] = "into_metadata"};
+    [MAIL_FIELD_OPTIONS] = "options", [MAIL_FIELD_COPIED] = "into_metadata"};
 
 /* As in the configuration, and what the queue keeps of a campaign. */
 const size_t pr_mail_mark_max[MAIL_MARK_NR] = {
@@ -86,6 +86,8 @@ struct pr_slice *pr_mail_field_place(enum mail_mark kind, struct mail_marks *mar
 {
     if (kind < MAIL_MARK_NR)
         return &marks->of[kind];
+    if (kind == MAIL_FIELD_OPTIONS)
+        return &data->options;
     return kind == MAIL_FIELD_METADATA ? &data->metadata : kind == MAIL_FIELD_TAGS ? &data->tags : &data->placeholder;
 }
 

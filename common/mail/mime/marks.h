@@ -14,7 +14,7 @@
 enum mail_mark {
     MAIL_MARK_TENANT, MAIL_MARK_CLASS, MAIL_MARK_CAMPAIGN, MAIL_MARK_POOL, MAIL_MARK_NR,
     /* No marks, but their header fields are named, read and removed in the same way (common/mail/sender_data.h). */
-    MAIL_FIELD_METADATA = MAIL_MARK_NR, MAIL_FIELD_TAGS, MAIL_FIELD_PLACEHOLDER,
+    MAIL_FIELD_METADATA = MAIL_MARK_NR, MAIL_FIELD_TAGS, MAIL_FIELD_PLACEHOLDER, MAIL_FIELD_OPTIONS,
     MAIL_FIELD_COPIED, /* goes into the metadata, and stays in the header */
     MAIL_FIELD_NR,
     MAIL_FIELD_HOSTED = MAIL_FIELD_NR, /* a hosted service's, like X-SMTPAPI; no setting names them */
@@ -36,7 +36,8 @@ struct mail_listed_field {
 
 /* The values of the other fields, unfolded and decoded. */
 struct mail_data_fields {
-    struct pr_slice metadata, tags, placeholder;
+    struct pr_slice metadata, tags, placeholder, options;
+    unsigned option_bits; /* for whoever reads `options` */
     struct mail_listed_field *listed, *last; /* all of the kinds MAIL_FIELD_COPIED and MAIL_FIELD_HOSTED, in order */
     unsigned n_listed;
     bool too_long; /* one has more than MAIL_DATA_FIELD_MAX octets as it is written, or too many are listed */

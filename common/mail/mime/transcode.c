@@ -548,9 +548,10 @@ void pr_mail_transcoder_free(struct mail_transcoder *t)
 
 void pr_mail_transcoder_fill(struct mail_transcoder *t, struct pr_slice placeholder, struct pr_slice value)
 {
-    pr_assert(t->filler == NULL && !t->writing);
-    t->filler = pr_new(struct mail_filler);
-    pr_mail_filler_init(t->filler, placeholder, value);
+    pr_assert(!t->writing);
+    if (t->filler == NULL)
+        t->filler = pr_new(struct mail_filler);
+    pr_mail_filler_add(t->filler, placeholder, value);
 }
 
 void pr_mail_transcoder_look(struct mail_transcoder *t, struct pr_slice in)

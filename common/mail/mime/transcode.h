@@ -30,7 +30,7 @@ enum mail_target {
 struct mail_transcoder;
 struct mail_transcoder *pr_mail_transcoder_new(unsigned to);
 void pr_mail_transcoder_free(struct mail_transcoder *t);
-/* Call before the first pass: the value replaces the placeholder (filler.h) in all text that is not attached, signed or
+/* Call before the first pass, for each placeholder: the value replaces the placeholder (filler.h) in all text that is not attached, signed or
  * encrypted. Borrows both. */
 void pr_mail_transcoder_fill(struct mail_transcoder *t, struct pr_slice placeholder, struct pr_slice value);
 

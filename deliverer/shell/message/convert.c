@@ -6,8 +6,10 @@
 #include "common/mail/address.h"
 #include "common/mail/mime/header_rewrite.h"
 #include "common/mail/mime/transcode.h"
+#include "common/mail/options.h"
 #include "deliverer/shell/connect/conn.h"
 #include "deliverer/shell/message/convert.h"
+#include "deliverer/shell/message/personal.h"
 
 /* Writes the domain in ASCII if the whole address is ASCII then; otherwise leaves the address unchanged. */
 static void add_ascii(void *data, struct pr_slice address, struct pr_buf *out)
@@ -65,8 +67,10 @@ struct dlv_verdict dlv_job_unfit(void)
 struct mail_transcoder *dlv_job_transcoder(const struct job *job, unsigned to)
 {
     struct mail_transcoder *t = pr_mail_transcoder_new(to);
-    if ((to & MAIL_TO_FILLED) != 0)
+    if ((to & MAIL_TO_FILLED) != 0 && job->link.len > 0)
         pr_mail_transcoder_fill(t, job->envelope.placeholder, job->link);
+    if ((to & MAIL_TO_FILLED) != 0 && job->view_link.len > 0)
+        pr_mail_transcoder_fill(t, PR_SLICE_LIT(MAIL_VIEW_PLACEHOLDER), job->view_link);
     return t;
 }
 
@@ -99,7 +103,7 @@ bool dlv_job_fit(struct conn *c, struct job *job, struct dlv_verdict *ret_verdic
         m->facts = dlv_mail_look(m);
     if ((caps->bits & DLV_CAP_SMTPUTF8) == 0)
         fit_envelope(job);
-    unsigned to = dlv_mail_needs(m, caps, c->lmtp) | (job->link.len > 0 ? MAIL_TO_FILLED & ~m->fit : 0);
+    unsigned to = dlv_mail_needs(m, caps, c->lmtp) | (dlv_job_has_links(job) ? MAIL_TO_FILLED & ~m->fit : 0);
     if (to == 0)
         return true;
     m->fit |= to;

@@ -4,6 +4,7 @@
 #include "common/conf/feedback.h"
 #include "common/conf/delivery/pool_relay.h"
 #include "common/delivery/feedback/relay_mark.h"
+#include "common/mail/options.h"
 #include "common/mail/protections.h"
 #include "common/sys/clock.h"
 #include "deliverer/shell/connect/conn.h"
@@ -27,8 +28,8 @@ void dlv_job_own_fields(const struct dlv_worker *w, struct job *job)
     const struct pr_conf_feedback *f = &w->set->config->feedback;
     const struct mail_envelope *e = &job->envelope;
     bool in_body = pr_mail_placeholder_valid(e->placeholder);
-    bool made = job->own_fields.len + job->link.len > 0 || job->masked || job->sealed;
-    if (!(e->verp || e->unsubscribe || in_body) || job->group.n_rcpts != 1 || made)
+    bool made = job->own_fields.len > 0 || dlv_job_has_links(job) || job->masked || job->sealed;
+    if (!(e->verp || e->unsubscribe || pr_mail_has_own_links(e)) || job->group.n_rcpts != 1 || made)
         return;
     const struct verp_name name = name_of(job);
     bool all_lists = (e->protections & MAIL_PROTECT_ALL_LISTS) != 0;
@@ -52,7 +53,13 @@ void dlv_job_own_fields(const struct dlv_worker *w, struct job *job)
         pr_unsubscribe_fields(for_all || (e->protections & MAIL_LINK_FOR_TAGS) != 0 ? scoped : plain, &fields);
     if (in_body)
         job->link = pr_arena_dup(&job->arena, pr_slice_eq_str(e->placeholder, MAIL_TAG_PLACEHOLDER) ? scoped : plain);
-    pr_buf_fini(&link);
+    pr_buf_clear(&link);
+    struct unsubscribe_wish copy = wish;
+    copy.campaign = e->view_key;
+    copy.tags = PR_SLICE_LIT("");
+    if (e->view_key.len > 0 && f->unsubscribe.url != NULL)
+        (void)!pr_view_link(&rules.keys, &copy, pr_slice_str(f->unsubscribe.url), &link);
+    job->view_link = pr_arena_take(&job->arena, &link);
     if (f->n_complaint_addresses > 0)
         (void)!pr_verp_field(&rules, &name, dlv_return_path_date(e, rules.max_age_ms), &fields);
     job->own_fields = pr_arena_take(&job->arena, &fields);
@@ -121,7 +128,7 @@ static bool dmarc_needs_sender(const struct dlv_worker *w, const struct job *job
     struct dlv_names names = {0};
     if (job->mail.complete)
         dlv_content_names(dlv_unpacking_look(w, job), &arena, &names);
-    bool signed_before = names.aligned.len > 0 && e->placeholder.len == 0; /* a link in the body breaks signatures */
+    bool signed_before = names.aligned.len > 0 && !pr_mail_has_own_links(e); /* a link in the body breaks signatures */
     bool needed = !signed_before && dlv_signing_needs_sender(w->set->signing, e, names.author, path);
     pr_arena_fini(&arena);
     return needed;

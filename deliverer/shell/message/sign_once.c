@@ -102,7 +102,7 @@ static struct dlv_signing_outcome sign(struct dlv_worker *w, struct job *job, st
     job->signed_as = pr_arena_dup(&job->arena, pr_buf_slice(&kept.after));
     pr_buf_add(&fields, message.added);
     job->mail.prefix = pr_arena_dup(&job->arena, pr_buf_slice(&fields));
-    if (o.result == DM_DKIM_SIGNED && job->own_fields.len == 0 && job->link.len == 0)
+    if (o.result == DM_DKIM_SIGNED && job->own_fields.len == 0 && !dlv_job_has_links(job))
         remember(w, job, now->mono, &fields, &kept.after);
     pr_buf_fini(&kept.after);
     pr_buf_fini(&fields);

@@ -41,6 +41,7 @@ int cli_cmd_events_list(struct cli *c);
 int cli_cmd_msg_get(struct cli *c);
 int cli_cmd_why(struct cli *c);
 int cli_cmd_msg_cat(struct cli *c);
+int cli_cmd_msg_resend(struct cli *c);
 int cli_cmd_msg_retry(struct cli *c);
 int cli_cmd_msg_hold(struct cli *c);
 int cli_cmd_msg_release(struct cli *c);

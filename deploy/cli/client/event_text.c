@@ -50,7 +50,11 @@ static void say_received(const json_t *e, struct pr_buf *out)
                       cli_api_str(e, "client_name")[0] == '\0' ? "" : " ", cli_api_str(e, "client_address"));
     else
         pr_buf_str(out, ", made here");
+    if (cli_api_str(e, "resend_of")[0] != '\0')
+        pr_buf_printf(out, "; a copy of %s", cli_api_str(e, "resend_of"));
 }
+
+static void say_resent(const json_t *e, struct pr_buf *out) { pr_buf_printf(out, "as %s", cli_api_str(e, "resent_as")); }
 
 static void say_reply(const json_t *e, struct pr_buf *out)
 {
@@ -118,7 +122,7 @@ void cli_event_text(const json_t *e, struct pr_buf *out)
         const char *kind;
         void (*say)(const json_t *e, struct pr_buf *out);
     } kinds[] = {{"received", say_received}, {"queued", say_queued},     {"sent", say_sent}, {"reply", say_reply},
-                 {"reported", say_reported}, {"act", say_act},           {"gone", say_gone}};
+                 {"reported", say_reported}, {"act", say_act},           {"gone", say_gone}, {"resent", say_resent}};
     struct pr_buf text = {0};
     for (size_t i = 0; i < PR_ARRAY_LEN(kinds); i++)
         if (strcmp(cli_api_str(e, "event"), kinds[i].kind) == 0)

@@ -164,6 +164,32 @@ int cli_cmd_msg_cat(struct cli *c)
     return code;
 }
 
+int cli_cmd_msg_resend(struct cli *c)
+{
+    struct api a = {0};
+    struct pr_buf path = {0}, out = {0};
+    json_t *body = json_pack("{s:s*,s:s*}", "to", c->values[CLI_TO], "reason", c->values[CLI_REASON]), *answer = NULL;
+    int code = body == NULL ? cli_fail(CLI_USAGE, "the address or the reason is not UTF-8") : message_path(c, "/resend", &a, &path);
+    if (code == CLI_OK)
+        code = cli_api_call(&a, "POST", pr_buf_cstr(&path), body, &answer);
+    const json_t *to = json_object_get(answer, "recipients");
+    if (c->output == CLI_TABLE)
+        pr_buf_printf(&out, "queued as %s, for %s%s\n", cli_api_str(answer, "id"), code == CLI_OK ? json_string_value(json_array_get(to, 0)) : "",
+                      json_array_size(to) > 1 ? " and the others" : "");
+    else if (c->output == CLI_NAME)
+        pr_buf_printf(&out, "%s\n", cli_api_str(answer, "id"));
+    else if (code == CLI_OK)
+        cli_api_dump(answer, c->output == CLI_JSONL, &out);
+    if (code == CLI_OK)
+        code = cli_print(&out);
+    json_decref(body);
+    json_decref(answer);
+    cli_api_fini(&a);
+    pr_buf_fini(&path);
+    pr_buf_fini(&out);
+    return code;
+}
+
 /* Each message once, however often and in whichever case its id was given: the answer counts messages. */
 static int add_ids(const struct cli *c, json_t *body)
 {

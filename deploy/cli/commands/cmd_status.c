@@ -106,6 +106,8 @@ static void queue_line(const json_t *o, size_t n, size_t led, struct pr_buf *out
                       led < n ? "; without the shards that have no leader" : "");
     if (cli_api_num(q, "dictionaries") > 0 && cli_api_num(q, "stored_bytes") < cli_api_num(q, "bytes"))
         pr_buf_printf(out, "compressed: to %s\n", cli_size(cli_api_num(q, "stored_bytes")).text);
+    if (cli_api_num(q, "kept_messages") > 0)
+        pr_buf_printf(out, "kept after delivery: %llu, %s\n", (unsigned long long)cli_api_num(q, "kept_messages"), cli_size(cli_api_num(q, "kept_bytes")).text);
 }
 
 /* The share is rounded down, so that a missed objective never looks met. */

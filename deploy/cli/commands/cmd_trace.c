@@ -86,7 +86,8 @@ static json_t *as_remembered(const json_t *e)
     };
     static const char *const members[][2] = {{"id", "id"},         {"at_ms", "at_ms"},       {"sender", "sender"}, {"size", "size"},
                                              {"code", "code"},     {"enhanced", "enhanced"}, {"reply", "text"},    {"remote", "remote"},
-                                             {"reason", "reason"}, {"failure", "failure"},   {"client", "client_address"}};
+                                             {"reason", "reason"}, {"failure", "failure"},   {"client", "client_address"},
+                                             {"resend_of", "resend_of"}};
     bool suppressed = strcmp(cli_api_str(e, "event"), "deleted") == 0 && json_object_get(e, "cause") != NULL;
     json_t *r = json_pack("{s:s}", "event", cli_api_str(e, "event"));
     for (size_t i = 0; i < PR_ARRAY_LEN(kinds); i++) {

@@ -23,6 +23,7 @@ static const struct cli_column columns[] = {
     {">AGE", "ordered_ms", cli_as_age},
     {">RECIPIENTS", "recipients", cli_as_number},
     {">KEPT", "kept_messages", cli_as_number},
+    {">FINISHED", "finished_messages", cli_as_number},
     {">EVENTS", "events", cli_as_number},
     {">DICTIONARIES", "dictionaries", cli_as_number},
     {">SUPPRESSIONS", "suppressions", cli_as_number},

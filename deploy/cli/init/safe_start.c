@@ -111,5 +111,9 @@ void cli_safe_start_settings(const struct safe_start *s, struct pr_buf *out)
     cli_safe_start_quote(s, "file:", SAFE_START_SECRET, out);
     if (s->bulk != NULL)
         cli_service_feedback(s->bulk, out);
+    if (s->bulk != NULL && !s->service)
+        pr_buf_str(out, "\n\nkeep:\n"
+                        "  mail: # for `msg cat`, `msg resend` and {{view_url}}; transactional mail has secrets\n"
+                        "    - {classes: [bulk], for: 45d}");
     pr_buf_char(out, '\n');
 }

@@ -1,112 +1,44 @@
 /* The calls of Mailgun and SendGrid about events, groups and suppressions. An ingress has none of these, so it asks a
  * scheduler's admin API, with the client's own credential: rights and shares are decided there, and the ingress needs
  * no token of its own. */
-#include <fcntl.h>
-#include <unistd.h>
 
 #include "common/base/array.h"
-#include "common/conf/member_admin.h"
-#include "common/conf/roster.h"
-#include "common/join/admin_psk.h"
 #include "common/json/tree.h"
-#include "common/net/bus/bus.h"
-#include "common/net/bus/bus_roles.h"
 #include "common/net/client/call.h"
-#include "common/sys/broker.h"
 #include "common/sys/clock.h"
 #include "ingress/dialects/mailgun/events.h"
 #include "ingress/dialects/sendgrid/calls.h"
+#include "ingress/shell/http/ask_scheduler.h"
 #include "ingress/shell/http/bearer.h"
 #include "ingress/shell/http/inject_internal.h"
 
-enum { PATIENCE_MS = 20000, CONNECT_MS = 1000, SCHEDULERS_TRIED = 4, ANSWER_MAX = 16 << 20, RETRY_S = 5 };
+enum { PATIENCE_MS = 20000, CONNECT_MS = 1000, ANSWER_MAX = 16 << 20, RETRY_S = 5 };
 
 struct asking {
-    struct inject *in;
-    const struct pr_config *config;
-    struct pr_http_call call;
-    struct http_answer answer;
+    const struct inject *in;
+    struct scheduler_call to;
     struct pr_http_response *out;
 };
-
-static bool ask_at(struct asking *a, const struct pr_hostport *at)
-{
-    const char *why;
-    pr_buf_fini(&a->answer.body);
-    a->answer = (struct http_answer){0};
-    a->call.to = PR_SOCKET_OURS(at);
-    if (pr_hostport_is_set(at) && pr_http_call(&a->call, &a->answer, &why) == 0)
-        return a->answer.status != 503;
-    a->answer.status = 0;
-    return false;
-}
-
-/* The ingress's own user cannot open the admin socket. */
-static bool ask_this_machine(struct asking *a)
-{
-    const struct pr_config *c = a->config;
-    a->call.tls = pr_admin_tls_to_address(c, &c->admin.scheduler);
-    if (!pr_brokered() || c->admin.scheduler.unix_path == NULL)
-        return ask_at(a, &c->admin.scheduler);
-    char *roles = pr_bus_role_directory_in(c->runtime_dir);
-    int dir = pr_broker_ask(PR_BROKER_OPEN, roles, O_PATH);
-    struct pr_hostport at = {0};
-    if (dir >= 0)
-        at.unix_path = pr_strdup_printf("/proc/self/fd/%d/" PR_ROLES_API_SOCKET, dir);
-    bool answered = ask_at(a, &at);
-    if (dir >= 0)
-        (void)close(dir);
-    pr_free(at.unix_path);
-    pr_free(roles);
-    return answered;
-}
-
-/* The scheduler of this machine, if there is one, and then others by turns. */
-static void ask_any(struct asking *a)
-{
-    const struct pr_config *c = a->config;
-    if (ask_this_machine(a))
-        return;
-    struct pr_arena arena = {0};
-    struct pr_roster *roster = pr_bus_roster(a->in->shared->bus);
-    struct pr_conf_node *all = pr_calloc(PR_SCHEDULERS_MAX, sizeof *all);
-    size_t n = pr_roster_merge(c->cluster.listed, c->cluster.n_listed, roster, all),
-           first = atomic_fetch_add(&a->in->turn, 1);
-    for (size_t i = 0; i < PR_MIN(n, (size_t)SCHEDULERS_TRIED); i++) {
-        const struct pr_conf_node *node = &all[(first + i) % n];
-        struct pr_buf admin = {0};
-        pr_conf_admin_print(&node->admin, &admin);
-        const struct pr_member_addresses given = {pr_slice_str(node->name), pr_arena_take(&arena, &admin),
-                                                  pr_slice_str(node->address)};
-        const struct pr_hostport at = pr_config_member_admin(c, &given, &arena);
-        a->call.tls = pr_admin_tls_to_key(c, pr_slice_str(node->key));
-        if (ask_at(a, &at))
-            break;
-    }
-    pr_free(all);
-    pr_roster_unref(roster);
-    pr_arena_fini(&arena);
-}
 
 /* False: the refusal is in *out. */
 static bool ask(struct asking *a, const char *method, struct pr_slice target, struct pr_slice body,
                 struct pr_http_response *out)
 {
-    a->call.method = pr_slice_str(method);
-    a->call.target = target;
-    a->call.body = body;
-    ask_any(a);
-    if (a->answer.status / 100 == 2)
+    a->to.call.method = pr_slice_str(method);
+    a->to.call.target = target;
+    a->to.call.body = body;
+    ing_ask_scheduler(&a->to);
+    if (a->to.answer.status / 100 == 2)
         return true;
-    json_t *refusal = pr_tree_parse(pr_buf_slice(&a->answer.body));
+    json_t *refusal = pr_tree_parse(pr_buf_slice(&a->to.answer.body));
     const char *text = pr_tree_text(json_object_get(refusal, "error"), "message");
     if (text[0] == '\0')
-        pr_warn(a->in->shared->log, "dialect_call_failed", PR_U("status", a->answer.status),
+        pr_warn(a->to.shared->log, "dialect_call_failed", PR_U("status", a->to.answer.status),
                 PR_S("hint",
                      "for calls about events and suppressions, an ingress must reach admin.scheduler of a scheduler"));
-    pr_http_error(out, text[0] == '\0' ? 503 : a->answer.status, "refused", "%s",
+    pr_http_error(out, text[0] == '\0' ? 503 : a->to.answer.status, "refused", "%s",
                   text[0] == '\0' ? "no scheduler answers now" : text);
-    out->retry_after_s = out->status == 503 ? RETRY_S : a->answer.retry_after_s;
+    out->retry_after_s = out->status == 503 ? RETRY_S : a->to.answer.retry_after_s;
     json_decref(refusal);
     return false;
 }
@@ -132,7 +64,7 @@ static void read_page(struct asking *a, struct ing_mailgun_poll *poll, struct pr
         pr_buf_clear(&target);
         ing_mailgun_poll_target(poll, &target);
         if (ask(a, "GET", pr_buf_slice(&target), PR_SLICE_LIT(""), out) &&
-            !ing_mailgun_poll_take(poll, pr_buf_slice(&a->answer.body))) {
+            !ing_mailgun_poll_take(poll, pr_buf_slice(&a->to.answer.body))) {
             pr_http_error(out, 503, "unavailable", "%s", pr_buf_cstr(&poll->t.error));
             out->retry_after_s = RETRY_S;
         }
@@ -168,7 +100,7 @@ static void remove_address(struct asking *a, struct pr_slice list, struct pr_sli
     struct pr_buf body = {0};
     ing_mailgun_removal(list, address, &body);
     if (ask(a, "POST", PR_SLICE_LIT("/api/v1/suppressions"), pr_buf_slice(&body), out))
-        out->status = ing_mailgun_removal_answer(pr_buf_slice(&a->answer.body), address, &out->body);
+        out->status = ing_mailgun_removal_answer(pr_buf_slice(&a->to.answer.body), address, &out->body);
     pr_buf_fini(&body);
 }
 
@@ -177,7 +109,7 @@ static json_t *ask_for_sendgrid(void *data, const char *method, struct pr_slice 
     struct asking *a = data;
     if (!ask(a, method, target, body, a->out))
         return NULL;
-    json_t *answer = pr_tree_parse(pr_buf_slice(&a->answer.body));
+    json_t *answer = pr_tree_parse(pr_buf_slice(&a->to.answer.body));
     return answer != NULL ? answer : json_object();
 }
 
@@ -210,18 +142,19 @@ void ing_dialect_call(struct inject *in, const struct pr_config *c, const struct
         name = pr_slice_cut(pr_slice_from(pr_http_path(req), strlen("/v3//") + pr_http_tail(req).len), '/', &rest);
     pr_buf_printf(&headers, "Authorization: Bearer %.*s\r\n", PR_SLICE_ARG(ing_bearer_secret(req)));
     struct asking a = {.in = in,
-                       .config = c,
+                       .to.shared = in->shared,
+                       .to.config = c,
                        .out = out,
-                       .call = {.headers = pr_buf_slice(&headers),
-                                .deadline_ms = pr_clock_now().mono.ms + PATIENCE_MS,
-                                .connect_ms = CONNECT_MS,
-                                .body_max = ANSWER_MAX}};
+                       .to.call = {.headers = pr_buf_slice(&headers),
+                                   .deadline_ms = pr_clock_now().mono.ms + PATIENCE_MS,
+                                   .connect_ms = CONNECT_MS,
+                                   .body_max = ANSWER_MAX}};
     if (ing_sendgrid_is_call(pr_http_target(req)))
         call_sendgrid(&a, req, tenant);
     else if (pr_slice_eq_str(name, "events"))
         list_events(&a, req, rest, out);
     else
         remove_address(&a, name, rest, out);
-    pr_buf_fini(&a.answer.body);
+    pr_buf_fini(&a.to.answer.body);
     pr_buf_wipe(&headers);
 }

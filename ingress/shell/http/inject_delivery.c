@@ -333,7 +333,7 @@ struct inject_limits ing_inject_limits(const struct delivery *d)
     const struct pr_config *c = d->policy->config;
     return (struct inject_limits){c->ingress.message_size_max, c->ingress.recipients_max, c->ingress.hops_max,
                                   &d->policy->mark_fields, {c->queue.timing.release_max_ms, c->queue.timing.deliver_by_min_ms},
-                                  pr_clock_now().wall, pr_config_makes_links(c), ing_inject_load_template};
+                                  pr_clock_now().wall, pr_config_makes_links(c), ing_inject_load_template, c->keep.n_rules > 0};
 }
 
 static bool read_body(struct delivery *d, struct pr_slice type, struct pr_slice body, const struct params *p)

@@ -47,6 +47,8 @@ static void on_request(void *data, const struct pr_http_request *req, struct pr_
         ing_relay_webhook(&v, relay, out);
     else if (!has_small_body(req))
         pr_http_error(out, 413, "too_large", "the body may have at most %d bytes", BODY_MAX);
+    else if (ing_is_copy_link(req))
+        ing_reader_copy(&v, out);
     else
         ing_reader_visit(&v, out);
     pr_config_unref(c);

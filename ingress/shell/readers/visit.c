@@ -153,7 +153,7 @@ static enum im_unsubscribe serve(struct reader *r)
     return change(r, r->link.list, true) ? IM_UNSUBSCRIBE_DONE : IM_UNSUBSCRIBE_UNAVAILABLE;
 }
 
-void ing_reader_visit(const struct visit *v, struct pr_http_response *out)
+void ing_reader_answer(const struct reader_page *page, unsigned status, struct pr_http_response *out)
 {
     static const struct pr_http_header_line headers[] = {
         {"Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; img-src data:; form-action 'self'; "
@@ -162,6 +162,15 @@ void ing_reader_visit(const struct visit *v, struct pr_http_response *out)
         {"X-Robots-Tag", "noindex"},
         {"Vary", "Accept-Language"},
         {NULL, NULL}};
+    out->status = status;
+    out->retry_after_s = status == 503 ? VISIT_RETRY_S : 0;
+    out->content_type = "text/html; charset=utf-8";
+    out->headers = headers;
+    ing_reader_page(page, &out->body);
+}
+
+void ing_reader_visit(const struct visit *v, struct pr_http_response *out)
+{
     static const struct {
         unsigned status;
         const char *notice;
@@ -179,11 +188,7 @@ void ing_reader_visit(const struct visit *v, struct pr_http_response *out)
     if (result == IM_UNSUBSCRIBE_BAD_REQUEST)
         r.page.n = 0;
     pr_metric_inc1(v->shared->metrics, IM_UNSUBSCRIBE, result);
-    out->status = failures[result].status != 0 ? failures[result].status : 200;
-    out->retry_after_s = result == IM_UNSUBSCRIBE_UNAVAILABLE ? VISIT_RETRY_S : 0;
-    out->content_type = "text/html; charset=utf-8";
-    out->headers = headers;
-    ing_reader_page(&r.page, &out->body);
+    ing_reader_answer(&r.page, failures[result].status != 0 ? failures[result].status : 200, out);
     pr_buf_fini(&room);
     pr_arena_fini(&r.arena);
 }

@@ -17,6 +17,12 @@ struct visit {
 
 void ing_reader_visit(const struct visit *v, struct pr_http_response *out);
 
+struct reader_page;
+void ing_reader_answer(const struct reader_page *page, unsigned status, struct pr_http_response *out);
+
+bool ing_is_copy_link(const struct pr_http_request *req);
+void ing_reader_copy(const struct visit *v, struct pr_http_response *out);
+
 /* NULL: the path is not that of a relay's webhook. */
 const struct pr_conf_feedback_relay *ing_relay_of(const struct pr_config *c, const struct pr_http_request *req);
 void ing_relay_webhook(const struct visit *v, const struct pr_conf_feedback_relay *relay, struct pr_http_response *out);

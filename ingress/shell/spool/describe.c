@@ -6,6 +6,7 @@
 #include "common/delivery/feedback/facts.h"
 #include "common/mail/gather.h"
 #include "common/mail/mime/header_words.h"
+#include "common/mail/options.h"
 #include "common/mail/protections.h"
 #include "common/mail/suppression.h"
 #include "ingress/shell/spool/spool_internal.h"
@@ -82,7 +83,7 @@ static void separate(const struct upload *u, struct mail_envelope *e, struct pr_
     if (n == e->n_groups)
         return;
     e->verp = e->unsubscribe = false;
-    e->placeholder = pr_slice(NULL, 0);
+    e->placeholder = e->view_key = pr_slice(NULL, 0);
     pr_warn(u->spool->o.log, "feedback_left_out", PR_SL("upload", ing_upload_token(u)), PR_U("rcpts", n),
             PR_S("hint", "the message leaves without return paths and unsubscribe links: send it to at most 4096 "
                          "recipients at a time"));
@@ -151,7 +152,7 @@ static void describe_events(struct upload *u, struct pr_slice last, struct mail_
     /* Our link must stop the kind of mail that has it. */
     if (passes_as_individual(e) && (e->unsubscribe || e->protections != 0))
         e->audience = MAIL_AUDIENCE_UNKNOWN;
-    if (e->verp || e->unsubscribe || in_body)
+    if (e->verp || e->unsubscribe || pr_mail_has_own_links(e))
         separate(u, e, arena);
 }
 

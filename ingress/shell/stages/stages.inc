@@ -7,6 +7,7 @@ STAGE(STAGE_MILTERS, ing_stage_milters) /* milters */
 STAGE(STAGE_LINKS, ing_stage_links)     /* Mailgun's unsubscribe placeholders */
 STAGE(STAGE_LIST, ing_stage_list_mail)  /* signs of list mail in the final content */
 STAGE(STAGE_OWNER, ing_stage_owner)     /* a stored tenant's own domains */
+STAGE(STAGE_OPTIONS, ing_stage_options) /* what the sender has asked for */
 STAGE(STAGE_HEARD, ing_stage_heard)     /* bounces and complaints to our own addresses */
 STAGE(STAGE_COPIES, ing_stage_copies)   /* further recipients */
 STAGE(STAGE_PROXY, ing_stage_proxy)     /* a content filter before the queue */

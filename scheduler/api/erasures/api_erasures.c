@@ -29,8 +29,8 @@ void sched_node_tend_eraser(struct node *n)
 
 static void write_order(struct node *n, const struct pr_row *row, struct pr_buf *out)
 {
-    static const char *const counts[ERASED_NR] = {"recipients", "kept_messages", "events", "dictionaries",
-                                                  "suppressions"};
+    static const char *const counts[ERASED_NR] = {"recipients",   "kept_messages", "events",
+                                                  "dictionaries", "suppressions",  "finished_messages"};
     const struct wire_erasure *e = &row->erasure;
     struct cluster_map *map = sched_node_cluster(n);
     struct erasure_left left = sched_erasure_left(e, &n->replicas, map);

@@ -104,7 +104,8 @@ static json_t *trouble_of(const json_t *whole)
 /* Each ingress and deliverer is connected to all schedulers, and reports its problems to all. */
 static void add_node(json_t *whole, const json_t *node)
 {
-    static const struct merge queue = {.sum = "ready scheduled inflight held messages bytes stored_bytes dictionaries",
+    static const struct merge queue = {.sum = "ready scheduled inflight held messages bytes stored_bytes dictionaries "
+                                              "kept_messages kept_bytes kept_dropped",
                                        .most = "due_ms"},
                               figures = {.sum = "short_of_copies quarantined",
                                          .most = "admission commit_us cluster_shards",

@@ -68,8 +68,15 @@ OP("listMessages", "GET", "messages", sched_api_messages, VIEWER, SHARDS, "List 
 OP("getMessage", "GET", "messages/*", sched_api_message, VIEWER, OWNER,
    "Show a message; a 404 says how it left the queue",
    .tenants = true, .gives = "Message", PARAMS(QUEUE_ID))
-OP("getMessageContent", "GET", "messages/*/content", sched_api_content, VIEWER, OWNER, "Download a message; audited",
+OP("getMessageContent", "GET", "messages/*/content", sched_api_content, VIEWER, OWNER, "Download a queued or kept message; audited",
    .tenants = true, .content = true, .gives = "message/rfc822", PARAMS(QUEUE_ID))
+OP("getLetter", "GET", "messages/*/letter", sched_api_letter, VIEWER, OWNER,
+   "A queued or kept message, decoded as a mail program shows it; audited",
+   .tenants = true, .content = true, .gives = "Letter", PARAMS(QUEUE_ID))
+OP("resendMessage", "POST", "messages/*/resend", sched_api_resend, OPERATOR, OWNER, "Send a kept message again",
+   .takes = "Resend", .gives = "Resent", PARAMS(QUEUE_ID))
+OP("getCopy", "GET", "copies/*", sched_api_copy, OPEN, ANY, "The same as getLetter, for the ingress that answers a reader's link",
+   .content = true, .gives = "Letter", PARAMS(PATH("link", "Queue ID, a dot, and the key from the link")))
 OP("traceMessage", "GET", "messages/*/trace", sched_api_trace, VIEWER, SHARDS,
    "Recent history of a message, also after delivery",
    .tenants = true, .merge = &sched_merge_trace, .gives = "Trace",

@@ -22,6 +22,7 @@ enum admin_action {
     ADMIN_REDIRECT, /* send it to other recipients */
     ADMIN_REQUEUE,  /* handle it like a new message */
     ADMIN_FLUSH,
+    ADMIN_RESEND,  /* a kept message */
     ADMIN_SUSPEND, /* see suspension.h */
     ADMIN_RESUME,
     ADMIN_FORGET,      /* silences: see silence.h */
@@ -112,6 +113,16 @@ struct admin_snapshot {
     char *path; /* BACKUP: directory to create; owned */
     uint64_t applied, hash;
 };
+/* All in edit_arena. */
+struct admin_resend {
+    uint64_t msg_id;
+    struct mail_envelope *envelope;
+    struct pr_slice content;
+    struct mail_rcpt *rcpts; /* `readdress` has their transports */
+    size_t n_rcpts;
+    uint64_t new_id;     /* results */
+    const char *refusal; /* static */
+};
 /* Of an action by filter, whose messages come in many requests. */
 struct admin_selection {
     /* HOLD, DELETE: until the last request, no such message leaves. It is called on the shard's thread; may be NULL.
@@ -147,6 +158,7 @@ struct admin_request {
     struct admin_cluster cluster;
     struct admin_snapshot snapshot;
     struct admin_selection selection;
+    struct admin_resend resend;
     /* Results, valid after sched_admin_request_run returned 0. */
     size_t changed;         /* number of messages changed; with FLUSH of messages waiting */
     size_t busy;            /* messages left alone because they are being delivered */

@@ -4,6 +4,7 @@
 #include "common/mail/routing_key.h"
 #include "scheduler/shard/admin/shard_actions.h"
 #include "scheduler/shard/cluster/shard_cluster.h"
+#include "scheduler/shard/kept/shard_kept.h"
 #include "scheduler/shard/limits/shard_blocked.h"
 #include "scheduler/shard/limits/shard_quota.h"
 #include "scheduler/shard/limits/shard_silence.h"
@@ -108,6 +109,7 @@ static const struct {
     [ADMIN_BOUNCE] = {.start = sched_shard_act},
     [ADMIN_REDIRECT] = {.start = sched_shard_act},
     [ADMIN_REQUEUE] = {.start = sched_shard_act},
+    [ADMIN_RESEND] = {.start = sched_shard_resend},
     [ADMIN_FLUSH] = {.start = flush},
     [ADMIN_SUSPEND] = {.start = sched_shard_suspend_edit},
     [ADMIN_RESUME] = {.start = sched_shard_suspend_edit},

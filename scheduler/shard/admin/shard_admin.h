@@ -12,5 +12,9 @@ void sched_shard_list(struct shard *s, struct admin_request *r);
  * PR_EAGAIN: the message is being delivered. */
 PR_MUST_USE int sched_shard_replace(struct shard *s, const struct admin_request *r, uint64_t msg_id,
                                     struct pr_slice only, const struct waiter_ops *ops, const void *data);
+/* Gives the envelope the recipients of ADMIN_RESEND with today's routes, and fills in what follows from that.
+ * PR_ECONFLICT, PR_ETOOBIG. */
+PR_MUST_USE int sched_shard_route_anew(struct shard *s, const struct admin_request *r, struct mail_envelope *e,
+                                       struct wire_enqueue_item *ret_item, struct cmd_enqueue *ret);
 
 #endif

@@ -9,6 +9,7 @@
 #include "common/conf/delivery/transport.h"
 #include "common/mail/address.h"
 #include "common/mail/gather.h"
+#include "common/mail/options.h"
 #include "common/mail/routing_key.h"
 #include "scheduler/shard/limits/shard_tenants.h"
 #include "scheduler/shard/mail/shard_campaigns.h"
@@ -199,8 +200,8 @@ static void encode_groups(struct shard *s, const struct mail_envelope *e, struct
     }
 }
 
-static int propose(struct shard *s, const struct qread_msg *msg, const struct mail_envelope *e, const struct waiting *from,
-                   const struct waiter_ops *ops, const void *data)
+static int encode(struct shard *s, const struct mail_envelope *e, const struct waiting *from, struct wire_enqueue_item *ret_item,
+                  struct cmd_enqueue *ret)
 {
     struct pr_buf envelope = {0};
     struct wire_enqueue_group *groups = pr_arena_zalloc(&s->turn, (e->n_groups + from->n_kept) * sizeof *groups);
@@ -211,24 +212,66 @@ static int propose(struct shard *s, const struct qread_msg *msg, const struct ma
     for (size_t i = 0; i < from->n_kept; i++) /* the message has one choice of sources for all its routes */
         groups[e->n_groups + i] = from->kept[i];
     pr_wire_envelope_encode(e, &envelope);
-    struct wire_enqueue_item it = {.tenant = e->tenant,
-                                   .pool = e->pool,
-                                   .class_ = e->class_,
-                                   .envelope = pr_arena_take(&s->turn, &envelope),
-                                   .groups = groups,
-                                   .n_groups = e->n_groups + from->n_kept};
+    *ret_item = (struct wire_enqueue_item){.tenant = e->tenant,
+                                           .pool = e->pool,
+                                           .class_ = e->class_,
+                                           .envelope = pr_arena_take(&s->turn, &envelope),
+                                           .groups = groups,
+                                           .n_groups = e->n_groups + from->n_kept};
+    *ret = (struct cmd_enqueue){.class_ = e->class_,
+                                .tenant = sched_shard_flow_tenant(s, e->tenant, e->campaign, 1),
+                                .pool = sched_shard_draw_sources(s, ret_item),
+                                .envelope = ret_item->envelope,
+                                .groups = commands,
+                                .n_groups = (uint32_t)e->n_groups};
+    return 0;
+}
+
+static void regroup(struct shard *s, struct mail_envelope *e, struct waiting *to, struct pr_slice filter)
+{
+    for (size_t i = 0; i < to->n; i++)
+        e->smtputf8 = e->smtputf8 || !pr_is_ascii(to->rcpts[i].address);
+    pr_config_separate_local(s->config, to->rcpts, to->n, &s->turn);
+    pr_mail_envelope_group(e, to->rcpts, to->n, pr_slice_str(s->config->hostname), &s->turn);
+    if (filter.len > 0)
+        pr_mail_envelope_gather(e, filter, &s->turn);
+    else if (e->verp || e->unsubscribe || pr_mail_has_own_links(e))
+        (void)pr_mail_envelope_separate(e, CMD_GROUPS_MAX, &s->turn);
+}
+
+int sched_shard_route_anew(struct shard *s, const struct admin_request *r, struct mail_envelope *e,
+                           struct wire_enqueue_item *ret_item, struct cmd_enqueue *ret)
+{
+    struct waiting to = {.arena = &s->turn};
+    for (size_t i = 0; i < r->resend.n_rcpts; i++) {
+        struct mail_rcpt x = r->resend.rcpts[i];
+        if (!find_way(r, &x))
+            return PR_ECONFLICT;
+        add(&to, &x);
+    }
+    if (!choose_transport(s->config, r, e) || route(s, r, e, &to) != 0)
+        return PR_ECONFLICT;
+    regroup(s, e, &to, PR_SLICE_LIT(""));
+    PR_TRY(encode(s, e, &(struct waiting){0}, ret_item, ret));
+    ret->size_bytes = ret_item->size_bytes = e->size_bytes;
+    ret->states_kind = true;
+    ret_item->tenant = ret->tenant;
+    ret_item->campaign = e->campaign;
+    return 0;
+}
+
+static int propose(struct shard *s, const struct qread_msg *msg, const struct mail_envelope *e, const struct waiting *from,
+                   const struct waiter_ops *ops, const void *data)
+{
+    struct wire_enqueue_item it;
+    struct cmd_enqueue by;
+    PR_TRY(encode(s, e, from, &it, &by));
     struct sched_times times = sched_shard_times(s, msg->envelope, msg->received_ms);
     uint64_t lifetime = e->sender.len == 0 ? s->config->queue.bounce_lifetime_ms : sched_shard_tenant_lifetime(s, e->tenant, e->class_);
-    struct cmd_enqueue by = {.msg_id = msg->msg_id,
-                             .received_ms = msg->received_ms,
-                             .class_ = e->class_,
-                             .tenant = sched_shard_flow_tenant(s, e->tenant, e->campaign, 1),
-                             .pool = sched_shard_draw_sources(s, &it),
-                             .envelope = it.envelope,
-                             .size_bytes = msg->size_bytes,
-                             .groups = commands,
-                             .n_groups = (uint32_t)e->n_groups};
-    sched_shard_schedule(s, &times, sched_shard_now(s).wall.ms, lifetime, &by, commands);
+    by.msg_id = msg->msg_id;
+    by.received_ms = msg->received_ms;
+    by.size_bytes = msg->size_bytes;
+    sched_shard_schedule(s, &times, sched_shard_now(s).wall.ms, lifetime, &by, by.groups);
     struct cmd c = {.type = CMD_REPLACE, .replace = {msg->n_groups, (uint32_t)from->n, &by, from->only}};
     int rc = sched_shard_propose(s, &c, ops, data);
     if (rc == 0)
@@ -253,14 +296,7 @@ int sched_shard_replace(struct shard *s, const struct admin_request *r, uint64_t
     if ((r->action == ADMIN_REDIRECT ? redirect(r, &from, &to) : requeue(r, &from, &to, e)) != 0 ||
         (only.len == 0 && !choose_transport(s->config, r, e)) || route(s, r, e, &to) != 0)
         return PR_ECONFLICT;
-    for (size_t i = 0; i < to.n; i++)
-        e->smtputf8 = e->smtputf8 || !pr_is_ascii(to.rcpts[i].address);
     e->requeued = true;
-    pr_config_separate_local(s->config, to.rcpts, to.n, &s->turn);
-    pr_mail_envelope_group(e, to.rcpts, to.n, pr_slice_str(s->config->hostname), &s->turn);
-    if (from.filter.len > 0)
-        pr_mail_envelope_gather(e, from.filter, &s->turn);
-    else if (e->verp || e->unsubscribe || e->placeholder.len > 0)
-        (void)pr_mail_envelope_separate(e, CMD_GROUPS_MAX, &s->turn);
+    regroup(s, e, &to, from.filter);
     return propose(s, &msg, e, &from, ops, data);
 }

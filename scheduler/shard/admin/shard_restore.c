@@ -1,5 +1,6 @@
 #include "scheduler/shard/admin/shard_restore.h"
 
+#include "scheduler/shard/kept/shard_kept.h"
 #include "scheduler/shard/mail/shard_admission.h"
 #include "scheduler/shard/mail/shard_repeat.h"
 #include "scheduler/shard/shard_batch.h"
@@ -19,6 +20,7 @@ static void schedule(struct shard *s, struct cmd_enqueue *e, pr_wall now)
 {
     const uint64_t release_ms = sched_shard_times(s, e->envelope, e->received_ms).release_ms;
     e->msg_id = sched_shard_next_id(s, now);
+    e->keep_s = sched_shard_keep_s(s, e);
     e->check_ms = PR_MAX(e->check_ms, now.ms);
     for (uint32_t i = 0; i < e->n_groups; i++)
         e->groups[i].due_ms = PR_MAX(release_ms, now.ms);

@@ -1,8 +1,8 @@
-/* A closed shard may be sealed when it has been empty for cluster.retire_after, its idempotency keys have expired, its
- * heir has its readers, and its log no longer has the events in which later bounces are looked up.
- * From then on its heir takes what is heard; otherwise
- * unsubscribes, which come for months, would keep its log from ever becoming empty. Nothing is added to a sealed shard,
- * so once its log is empty and its heir has its balances, it may retire. */
+/* A closed shard may be sealed when it has had neither queued nor kept mail for cluster.retire_after, its idempotency
+ * keys have expired, its heir has its readers, and its log no longer has the events in which later bounces are looked
+ * up. From then on its heir takes what is heard; otherwise unsubscribes, which come for months, would keep its log from
+ * ever becoming empty. Nothing is added to a sealed shard, so once its log is empty and its heir has its balances, it
+ * may retire. */
 #include "scheduler/shard/cluster/shard_life.h"
 
 #include "common/wire/key_owners.h"
@@ -134,7 +134,7 @@ static void second(struct shard *s)
     const struct pr_fsm_counters *counters = pr_fsm_counters(s->fsm);
     pr_mono now = pr_clock_now().mono;
     if (sched_shard_is_open(s) || s->o.id < s->o.n_homes || counters->messages > 0 || counters->uploads > 0 ||
-        sched_shard_is_damaged(s)) {
+        counters->kept.messages > 0 || sched_shard_is_damaged(s)) {
         forget(s);
         return;
     }

@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/assert.h"
+#include "scheduler/shard/kept/shard_kept.h"
 #include "scheduler/shard/limits/shard_notices.h"
 #include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/shard/limits/shard_tenants.h"
@@ -214,6 +215,7 @@ static void enqueue_item(struct shard *s, const struct shard_asker *asker, const
                                 .request = it->request}};
     c.enqueue.request_row = c.enqueue.request != 0;
     c.enqueue.key_life = it->key_life;
+    c.enqueue.keep_s = sched_shard_keep_s(s, &c.enqueue);
     memcpy(c.enqueue.token.bytes, it->token.bytes, sizeof c.enqueue.token.bytes);
     sched_shard_schedule(s, &times, received_ms, lifetime_of(s, it), &c.enqueue, groups);
     if (imported.at.ms != 0)

@@ -38,9 +38,11 @@ const char *const pr_cmd_type_names[CMD_TYPE_NR] = {
     [CMD_STATS] = "stats",
     [CMD_JOURNAL] = "journal",
     [CMD_READERS] = "readers",
+    [CMD_KEPT] = "kept",
 };
 
 enum { HEADER_LEN = 24, NOW_AT = 8, ACKED_AT = 16, PAD = 8, HAS_REQUEST = 0x80, REQUEST_ROW = 0x40, HAS_KIND = 0x20 };
+enum { CLASS_FOLLOWS = 0x03 };
 enum { IS_PACKED = 0x10, IS_LASTING = 0x08, HAS_KEY_LIFE = 0x04, PART_IS_PACKED = 1 << 30 /* in seq */ };
 
 static bool id_ok(struct pr_slice id)
@@ -85,9 +87,15 @@ static int put_enqueue(struct pr_buf *b, const struct cmd_enqueue *e)
     pr_buf_le64(b, e->expiry_ms);
     pr_buf_le64(b, e->check_ms);
     unsigned has_kind = e->states_kind && e->kind != pr_wire_kind_by_size(e->size_bytes) ? HAS_KIND : 0;
-    pr_buf_u8(b, (unsigned)e->class_ | has_kind | is_packed | (e->lasting ? IS_LASTING : 0) |
+    const bool has_keep = e->keep_s != 0 || e->resends != 0;
+    pr_buf_u8(b, (has_keep ? CLASS_FOLLOWS : (unsigned)e->class_) | has_kind | is_packed | (e->lasting ? IS_LASTING : 0) |
                      (e->key_life != WIRE_KEY_BRIEF ? HAS_KEY_LIFE : 0) |
                      (e->request == 0 ? 0 : e->request_row ? HAS_REQUEST | REQUEST_ROW : HAS_REQUEST));
+    if (has_keep) {
+        pr_buf_u8(b, (unsigned)e->class_);
+        pr_buf_le32(b, e->keep_s);
+        pr_buf_le64(b, e->resends);
+    }
     if (has_kind != 0)
         pr_buf_u8(b, e->kind);
     if (e->key_life != WIRE_KEY_BRIEF)
@@ -371,6 +379,10 @@ static int put_payload(struct pr_buf *b, const struct cmd *c)
         return put_customers(b, &c->customers);
     case CMD_STATS:
         put_stats(b, &c->stats);
+        return 0;
+    case CMD_KEPT:
+        pr_buf_u8(b, c->kept.op);
+        pr_buf_len32(b, c->kept.ids);
         return 0;
     case CMD_READERS:
         return put_readers(b, &c->readers);

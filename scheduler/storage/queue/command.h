@@ -51,6 +51,7 @@ enum {
 };
 
 #define CMD_DELETED_TEXT "deleted by an operator"
+#define CMD_ERASED_TEXT "erased"
 
 enum cmd_type {
     CMD_NONE,
@@ -81,6 +82,7 @@ enum cmd_type {
     CMD_ERASE,
     CMD_JOURNAL,
     CMD_READERS,
+    CMD_KEPT,
     CMD_TYPE_NR,
 };
 extern const char *const pr_cmd_type_names[CMD_TYPE_NR];
@@ -123,6 +125,9 @@ struct cmd_enqueue {
     struct pr_slice issue_node;
     uint64_t issue_boot_id;
     uint32_t issue_lane;
+    /* These need WIRE_LEVEL_0_7. */
+    uint32_t keep_s;  /* after it has left the queue; 0: it is not kept */
+    uint64_t resends; /* the kept message that it is a copy of; 0: none */
 };
 
 struct cmd_part {
@@ -316,6 +321,18 @@ struct cmd_readers {
     uint64_t time_ms, msg_id;
 };
 
+/* Drops kept mail (kept/kept_rows.h). Needs WIRE_LEVEL_0_7. */
+enum cmd_kept_op {
+    CMD_KEPT_EXPIRE,
+    CMD_KEPT_YIELD, /* before its time, which is counted */
+    CMD_KEPT_ERASE, /* a message that is still queued will not be kept */
+    CMD_KEPT_OP_NR,
+};
+struct cmd_kept {
+    enum cmd_kept_op op;
+    struct pr_slice ids; /* each as le64 */
+};
+
 /* A new leader announces its term, and the difference between its wall clock and the time of its entries. */
 struct cmd_epoch {
     uint64_t term;
@@ -346,6 +363,7 @@ struct cmd {
         struct cmd_stats stats;
         struct cmd_journal journal;
         struct cmd_readers readers;
+        struct cmd_kept kept;
         struct cmd_dictionary dictionary; /* DICTIONARY, DICTIONARY_REAP */
     };
 };

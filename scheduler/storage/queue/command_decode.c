@@ -64,19 +64,24 @@ static int get_groups(struct pr_slice *in, struct pr_arena *arena, struct cmd_en
 }
 
 /* The class, and with bit 0x80 the fingerprint of the request; bit 0x40 is request_row; with bit 0x20 the kind comes first;
- * with bit 0x10 the id of a dictionary comes last; bit 0x08 is `lasting`; with bit 0x04 key_life follows the kind. */
+ * with bit 0x10 the id of a dictionary comes last; bit 0x08 is `lasting`; with bit 0x04 key_life follows the kind.
+ * The class 3 stands for the real one, keep_s and resends, which come before all of these. */
 static int get_class(struct pr_slice *in, struct cmd_enqueue *e)
 {
     uint8_t class_, kind = 0, life = 0;
     PR_TRY(pr_get_u8(in, &class_));
+    uint8_t real = class_ & 0x03;
+    if (real == 0x03 && (pr_get_u8(in, &real) != 0 || pr_get_le32(in, &e->keep_s) != 0 || pr_get_le64(in, &e->resends) != 0 ||
+                         (e->keep_s == 0 && e->resends == 0)))
+        return PR_EPARSE;
     e->states_kind = (class_ & 0x20) != 0;
     if (e->states_kind)
         PR_TRY(pr_get_u8(in, &kind));
     if ((class_ & 0x04) != 0 && (pr_get_u8(in, &life) != 0 || life == WIRE_KEY_BRIEF))
         return PR_EPARSE;
-    if ((class_ & 0x03) >= MAIL_CLASS_NR || kind >= MAIL_KIND_NR || life >= WIRE_KEY_LIFE_NR)
+    if (real >= MAIL_CLASS_NR || kind >= MAIL_KIND_NR || life >= WIRE_KEY_LIFE_NR)
         return PR_EPARSE;
-    e->class_ = (enum mail_class)(class_ & 0x03);
+    e->class_ = (enum mail_class)real;
     e->key_life = (enum wire_key_life)life;
     e->kind = (enum mail_kind)kind;
     e->request_row = (class_ & 0x40) != 0;
@@ -402,6 +407,15 @@ static int get_readers(struct pr_slice *in, struct cmd_readers *c)
     return op < CMD_READERS_OP_NR ? 0 : PR_EPARSE;
 }
 
+static int get_kept(struct pr_slice *in, struct cmd_kept *c)
+{
+    uint8_t op;
+    PR_TRY(pr_get_u8(in, &op));
+    PR_TRY(get_blob(in, CMD_ENTRY_SOFT_MAX, &c->ids));
+    c->op = (enum cmd_kept_op)op;
+    return op < CMD_KEPT_OP_NR && c->ids.len % sizeof(uint64_t) == 0 ? 0 : PR_EPARSE;
+}
+
 static int get_payload(struct pr_slice *in, struct pr_arena *arena, struct cmd *c)
 {
     switch (c->type) {
@@ -454,6 +468,8 @@ static int get_payload(struct pr_slice *in, struct pr_arena *arena, struct cmd *
         return get_customers(in, &c->customers);
     case CMD_STATS:
         return get_stats(in, &c->stats);
+    case CMD_KEPT:
+        return get_kept(in, &c->kept);
     case CMD_READERS:
         return get_readers(in, &c->readers);
     case CMD_JOURNAL:

@@ -18,6 +18,7 @@ enum erasure_count {
     ERASED_EVENTS,
     ERASED_DICTIONARIES,
     ERASED_SUPPRESSIONS,
+    ERASED_FINISHED, /* mail that was kept after its delivery */
     ERASED_NR
 };
 

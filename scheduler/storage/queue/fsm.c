@@ -20,6 +20,7 @@
 #include "scheduler/storage/queue/apply/fsm_erase.h"
 #include "scheduler/storage/queue/apply/fsm_internal.h"
 #include "scheduler/storage/queue/apply/fsm_journal.h"
+#include "scheduler/storage/queue/apply/fsm_kept.h"
 #include "scheduler/storage/queue/apply/fsm_readers.h"
 #include "scheduler/storage/queue/apply/fsm_requests.h"
 #include "scheduler/storage/queue/apply/fsm_tenants.h"
@@ -141,6 +142,8 @@ static int load_all(struct fsm *f)
         err = pr_ages_load(f);
     if (err == 0)
         err = pr_held_load(f);
+    if (err == 0)
+        err = pr_fsm_kept_totals_load(f);
     if (err == 0)
         err = pr_fsm_tenants_load(f);
     if (err == 0)
@@ -297,6 +300,8 @@ static int apply_command(struct fsm *f, const struct cmd *c)
         return pr_fsm_apply_customers(f, &c->customers);
     case CMD_STATS:
         return pr_fsm_apply_stats(f, &c->stats);
+    case CMD_KEPT:
+        return pr_fsm_apply_kept(f, &c->kept);
     case CMD_READERS:
         pr_fsm_apply_readers(f, &c->readers);
         return 0;
@@ -366,7 +371,7 @@ static int apply_entry(struct fsm *f, uint64_t index, struct pr_slice entry)
     f->now = reader.now;
     f->index = index;
     f->command = 0;
-    f->readers_error = 0;
+    f->readers_error = f->kept_error = 0;
     pr_buf_clear(&f->released);
     int err = begin_dedup(f);
     if (err != 0)
@@ -384,6 +389,7 @@ static int apply_entry(struct fsm *f, uint64_t index, struct pr_slice entry)
             return err;
     }
     PR_TRY(f->readers_error);
+    PR_TRY(f->kept_error);
     PR_TRY(pr_fsm_campaigns_end(f->campaigns));
     end_dedup(f);
     pr_fsm_events_end(f);
@@ -451,6 +457,7 @@ static void stamp(struct fsm *f)
     pr_held_encode(&f->counters.shown, &f->record);
     pr_stage_put(f->stage, KV_META, key_slice(&k), pr_buf_slice(&f->record));
     pr_notes_stamp(f);
+    pr_fsm_kept_totals_stamp(f);
     pr_fsm_tenants_stamp(f);
 }
 

@@ -137,6 +137,11 @@ struct pr_fsm_packing {
     uint64_t real_bytes, stored_bytes;       /* content of the messages that have a packed chunk */
 };
 
+struct pr_fsm_kept {
+    uint64_t messages, bytes;       /* as stored, without dictionaries */
+    uint64_t dropped, last_dropped; /* before their time, ever; the highest id of those */
+};
+
 struct pr_fsm_counters {
     uint64_t messages, bytes; /* content bytes */
     uint64_t held;            /* messages, also those of which only some recipients are */
@@ -148,6 +153,7 @@ struct pr_fsm_counters {
     uint64_t enqueued, duplicates, delivered, failed, expired, deferred; /* recipients from delivered on */
     uint64_t held_bytes; /* content bytes of held messages; new fields go behind it (pr_rec_counters_encode) */
     struct pr_fsm_packing packing;
+    struct pr_fsm_kept kept;
 };
 /* What the content of the messages takes in the store, without dictionaries. */
 static inline uint64_t fsm_stored_bytes(const struct pr_fsm_counters *c)

@@ -21,33 +21,38 @@ static int fetch(struct stage *s, enum kv_cf cf, struct key k, struct pr_arena *
     return err;
 }
 
+struct qread_msg pr_qread_msg_of(uint64_t msg_id, const struct rec_msg *m)
+{
+    return (struct qread_msg){
+        .msg_id = msg_id,
+        .held = m->held,
+        .n_held = m->n_held,
+        .delay_warned = m->delay_warned,
+        .kind = m->kind,
+        .class_ = m->class_,
+        .tenant = m->tenant,
+        .pool = m->pool,
+        .envelope = m->envelope,
+        .received_ms = m->received_ms,
+        .expiry_ms = m->expiry_ms,
+        .check_ms = m->check_ms,
+        .size_bytes = m->size_bytes,
+        .body_id = m->body_id,
+        .n_chunks = m->n_chunks,
+        .packed_with = m->packed_with,
+        .reader_key = m->reader_key,
+        .stored_bytes = m->stored_bytes,
+        .n_groups = m->n_groups,
+        .groups_left = m->groups_left,
+        .groups_unreported = m->groups_unreported,
+    };
+}
+
 static int to_msg(uint64_t msg_id, struct pr_slice row, struct qread_msg *ret)
 {
     struct rec_msg m;
     PR_TRY(pr_rec_msg_decode(row, &m));
-    *ret = (struct qread_msg){
-        .msg_id = msg_id,
-        .held = m.held,
-        .n_held = m.n_held,
-        .delay_warned = m.delay_warned,
-        .kind = m.kind,
-        .class_ = m.class_,
-        .tenant = m.tenant,
-        .pool = m.pool,
-        .envelope = m.envelope,
-        .received_ms = m.received_ms,
-        .expiry_ms = m.expiry_ms,
-        .check_ms = m.check_ms,
-        .size_bytes = m.size_bytes,
-        .body_id = m.body_id,
-        .n_chunks = m.n_chunks,
-        .packed_with = m.packed_with,
-        .reader_key = m.reader_key,
-        .stored_bytes = m.stored_bytes,
-        .n_groups = m.n_groups,
-        .groups_left = m.groups_left,
-        .groups_unreported = m.groups_unreported,
-    };
+    *ret = pr_qread_msg_of(msg_id, &m);
     return 0;
 }
 

@@ -51,7 +51,7 @@ static int end(struct pr_slice in)
 
 enum { MSG_HELD = 1, MSG_WARNED = 2, MSG_KIND = 4 /* it ends with its kind; only after a command that states it */ };
 enum { MSG_PACKED = 8 }; /* its dictionaries and stored size come last */
-enum { MSG_READER = 16, MSG_SOME_HELD = 32 };
+enum { MSG_READER = 16, MSG_SOME_HELD = 32, MSG_KEEP = 64 };
 enum { MSG_PURGES = 128 };
 
 void pr_rec_msg_encode(const struct rec_msg *m, struct pr_buf *out)
@@ -60,7 +60,8 @@ void pr_rec_msg_encode(const struct rec_msg *m, struct pr_buf *out)
     begin(out);
     pr_buf_u8(out, (m->held ? MSG_HELD : 0U) | (m->delay_warned ? MSG_WARNED : 0U) | (has_kind ? MSG_KIND : 0U) |
                        (m->packed_with.len > 0 ? MSG_PACKED : 0U) | (m->purges ? MSG_PURGES : 0U) |
-                       (m->reader_key.len > 0 ? MSG_READER : 0U) | (m->n_held > 0 ? MSG_SOME_HELD : 0U));
+                       (m->reader_key.len > 0 ? MSG_READER : 0U) | (m->n_held > 0 ? MSG_SOME_HELD : 0U) |
+                       (m->keep_s > 0 ? MSG_KEEP : 0U));
     pr_buf_u8(out, (unsigned)m->class_);
     pr_buf_le64(out, m->received_ms);
     pr_buf_le64(out, m->expiry_ms);
@@ -84,6 +85,10 @@ void pr_rec_msg_encode(const struct rec_msg *m, struct pr_buf *out)
     }
     if (m->n_held > 0)
         pr_buf_le32(out, m->n_held);
+    if (m->keep_s > 0) {
+        pr_buf_le32(out, m->keep_s);
+        pr_buf_u8(out, m->has_kept_groups);
+    }
     if (m->packed_with.len == 0)
         return;
     pr_buf_len16(out, m->packed_with);
@@ -95,8 +100,6 @@ int pr_rec_msg_decode(struct pr_slice in, struct rec_msg *m)
     uint8_t flags;
     READ(get_version(&in));
     READ(pr_get_u8(&in, &flags));
-    if ((flags & ~(MSG_HELD | MSG_WARNED | MSG_KIND | MSG_PACKED | MSG_READER | MSG_SOME_HELD | MSG_PURGES)) != 0)
-        return PR_ECORRUPT;
     m->purges = (flags & MSG_PURGES) != 0;
     m->held = (flags & MSG_HELD) != 0;
     m->delay_warned = (flags & MSG_WARNED) != 0;
@@ -128,6 +131,11 @@ int pr_rec_msg_decode(struct pr_slice in, struct rec_msg *m)
     m->n_held = 0;
     if ((flags & MSG_SOME_HELD) != 0 && (pr_get_le32(&in, &m->n_held) != 0 || m->n_held == 0))
         return PR_ECORRUPT;
+    uint8_t has_groups = 0;
+    m->keep_s = 0;
+    if ((flags & MSG_KEEP) != 0 && (pr_get_le32(&in, &m->keep_s) != 0 || m->keep_s == 0 || pr_get_u8(&in, &has_groups) != 0 || has_groups > 1))
+        return PR_ECORRUPT;
+    m->has_kept_groups = has_groups != 0;
     m->packed_with = PR_SLICE_LIT("");
     m->stored_bytes = m->size_bytes;
     if ((flags & MSG_PACKED) != 0) {

@@ -24,6 +24,8 @@ struct rec_msg {
     struct pr_slice reader_key;  /* the key of its ROW_READER_KEY; empty: it has none */
     uint16_t reader_group;       /* with that: the group whose first recipient is the reader; others may be copies */
     uint32_t n_held;             /* as in qread_msg */
+    uint32_t keep_s;             /* as in cmd_enqueue */
+    bool has_kept_groups;        /* with that: some group has ended, and was sent */
 };
 
 struct rec_group {

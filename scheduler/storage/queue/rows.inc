@@ -104,6 +104,8 @@ ROW(DICTIONARY_USE,   DEDUP, "\377c*",  BYTES, ANY,  TIMED, NO,  NO,  NULL) /* d
 ROW(CAMPAIGN,         DEDUP, "\377ga*", PROTO(campaign), ANY, TIMED, NO, OWN, NULL) /* campaign_rows.h */
 ROW(CAMPAIGN_PLACE,   DEDUP, "\377gp*", BYTES, ANY,  TIMED, NO,  NO,  NULL)
 ROW(CAMPAIGN_TURN,    DEDUP, "\377gt*", LE64(number), ANY, TIMED, NO,  NO,  NULL)
+ROW(KEPT,             DEDUP, "\377hm*", BYTES, ANY,  TIMED, NO,  OWN, NULL) /* kept_rows.h */
+ROW(KEPT_END,         DEDUP, "\377he*", BYTES, ANY,  TIMED, NO,  NO,  NULL)
 ROW(JOURNAL,          DEDUP, "\377j*",  BYTES, ANY,  TIMED, NO,  OWN, NULL) /* journal_rows.h */
 ROW(REQUEST,          DEDUP, "\377k*",  BYTES, ANY,  TIMED, NO,  NO,  NULL) /* apply/fsm_requests.h */
 ROW(IMPORT,           DEDUP, "\377m*",  BYTES, ANY,  TIMED, NO,  NO,  NULL)

@@ -37,7 +37,7 @@ static bool due(struct raft_host *h)
 {
     struct kv *kv = pr_stage_kv(pr_fsm_stage(h->fsm));
     const struct pr_fsm_counters *c = pr_fsm_counters(h->fsm);
-    uint64_t live = fsm_stored_bytes(c) + c->upload_bytes + c->packing.dictionary_bytes;
+    uint64_t live = fsm_stored_bytes(c) + c->upload_bytes + c->packing.dictionary_bytes + c->kept.bytes;
     uint64_t used = kv->ops->property(kv, KV_PROP_DISK_BYTES), free_ = free_bytes(h);
     uint64_t events = kv->ops->property(kv, KV_PROP_EVENT_BYTES);
     used -= PR_MIN(used, events);

@@ -91,7 +91,8 @@ static void rewrite_family(void *data)
 static bool has_room(struct raft_host *h)
 {
     const struct pr_fsm_counters *c = pr_fsm_counters(h->fsm);
-    bool has = pr_raft_compact_room(h) > fsm_stored_bytes(c) + c->upload_bytes + c->packing.dictionary_bytes;
+    bool has =
+        pr_raft_compact_room(h) > fsm_stored_bytes(c) + c->upload_bytes + c->packing.dictionary_bytes + c->kept.bytes;
     if (!has && !h->purge.told)
         pr_raft_host_notice(h, "erased data stays on the volume of %s until it has room for a copy of the queue",
                             h->dir);

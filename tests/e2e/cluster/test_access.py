@@ -24,7 +24,7 @@ from harness.wait import holds, wait_until
 NAME = "admin.test.example"
 TOKEN = "the-token-of-an-operator"
 ANYBODY = re.compile(
-    r"/((deliverability/)?[\w.]+\.(js|css|svg))?|/(metrics|livez|readyz|startupz|schema\.json|api/v[12]/openapi\.json)"
+    r"/((deliverability/)?[\w.]+\.(js|css|svg))?|/(metrics|livez|readyz|startupz|schema\.json|api/v[12]/openapi\.json|api/v[12]/copies/.*)"
 )
 
 
@@ -55,6 +55,7 @@ class Tenant:
         self.secret, self.hook_secret = made["credentials"][0]["secret"], made["webhooks"][0]["secret"]
         self.reader = customers.add_credential(name, "support", may_send=False)["secret"]
         customers.do("PUT", f"templates/{name}/default", {"text": word})
+        customers.do("PUT", f"lists/{name}/news", {"title": word})
         domain = customers.verified_domain(name, f"{name}.example")
         self.public_key = next(r["value"] for r in domain["records"] if r["purpose"] == "dkim")[-100:-60]
         self.waiting, self.delivered = self.send("down.example"), self.send("dest.example")
@@ -85,7 +86,7 @@ class Tenant:
         return wait_until(lambda: api.ok(self.message(domain)), 30, "the ingress knows the domain")["messages"][0]["id"]
 
     def call(self, method, target, body=None, node="queue-1", secret=None):
-        admin = self.c.admin(node, secret or (self.reader if "/content" in target else self.secret))
+        admin = self.c.admin(node, secret or (self.reader if re.search("/(content|letter)", target) else self.secret))
         text = None if body is None else json.dumps(body)
         headers = {"Content-Type": "application/json"}
         if "shards=" in target:  # only a request from another node may have it, but anybody can claim to be one
@@ -145,6 +146,7 @@ def requests_about(t):
         ],
         "GET messages/{}": [f"messages/{t.waiting}"],
         "GET messages/{}/content": [f"messages/{t.waiting}/content"],
+        "GET messages/{}/letter": [f"messages/{t.waiting}/letter"],
         "GET messages/{}/trace": [f"messages/{t.waiting}/trace?node=*", f"messages/{t.delivered}/trace?node=*"],
         "GET history": [f"history?node=*&sender=shop@{t.name}.example", f"history?node=*&tenant={t.name}"],
         "GET events": ["events?node=*&after=0"],
@@ -173,6 +175,8 @@ def requests_about(t):
         "GET domains/{}": [f"domains/{t.name}.example"],
         "GET templates": ["templates", f"templates?tenant={t.name}", f"templates?prefix={t.name}"],
         "GET templates/{}/{}": [f"templates/{t.name}/default"],
+        "GET lists": ["lists", f"lists?tenant={t.name}", f"lists?prefix={t.name}"],
+        "GET lists/{}/{}": [f"lists/{t.name}/news"],
         "GET webhooks": ["webhooks", f"webhooks?tenant={t.name}", f"webhooks?prefix={t.name}"],
         "GET webhooks/{}/{}": [f"webhooks/{t.name}/default"],
         "GET webhooks/{}/{}/status": [f"webhooks/{t.name}/default/status"],
@@ -186,6 +190,10 @@ def requests_about(t):
             ("suppressions", {"action": "remove", "addresses": [address], "tenant": t.name}),
             ("suppressions", {"action": "add", "addresses": [{"address": "new@dest.example", "tenant": t.name}]}),
         ],
+        "POST lists": [("lists", {"tenant": t.name, "label": "second", "title": "Taken"})],
+        "PUT lists/{}/{}": [(f"lists/{t.name}/{label}", {"title": "Taken"}) for label in ("news", "third")],
+        "PATCH lists/{}/{}": [(f"lists/{t.name}/news", {"title": "Taken"})],
+        "DELETE lists/{}/{}": [(f"lists/{t.name}/news", None)],
         "POST webhooks": [("webhooks", {"tenant": t.name, "label": "second", **hook})],
         "PUT webhooks/{}/{}": [(f"webhooks/{t.name}/{label}", hook) for label in ("default", "third")],
         "PATCH webhooks/{}/{}": [(f"webhooks/{t.name}/default", hook)],
@@ -205,6 +213,7 @@ def belongings(c, t):
     customers = Customers(c)
     return (
         customers.list("webhooks", tenant=t.name),
+        customers.list("lists", tenant=t.name),
         customers.do("GET", "suppressions", tenant=t.name)["suppressions"],
         customers.do("GET", "log", tenant=t.name, event="deleted,bounced")["events"],
     )

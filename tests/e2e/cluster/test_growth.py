@@ -36,6 +36,7 @@ def everything_on(directory):
         "dkim": {"keys": [{"domain": "src.example", "selector": "s1", "key_file": key}]},
         "events": {"enabled": True, "consumers": [files]},
         "suppression": {"enabled": True},
+        "keep": {"mail": [{"classes": ["normal"], "for": "1d"}]},
     }
 
 
@@ -87,7 +88,8 @@ class Growth:
             view = self.view()
             zones = {m["name"]: m["zone"] for m in view["members"]}
             current = all({zones[r["name"]] for r in s["replicas"]} == set("abc") for s in view["shards"]) and all(
-                r["state"] == "current" for s in view["shards"] for r in s["replicas"])
+                r["state"] == "current" for s in view["shards"] for r in s["replicas"]
+            )
             is_open = sum(s["life"] == "open" for s in view["shards"])
             return len(view["members"]) == members and is_open == open_shards and current and view
 
@@ -168,6 +170,7 @@ def test_one_three_nine_three(growth):
         return {e["id"] for e in file_events(box.dir + "/events", "files") if e["event"] == "delivered"}
 
     wait_until(lambda: accepted <= delivered(), 60, "the consumer has all events", POLL)
+    assert {box.api.status_of(f"/api/v2/messages/{queue_id}/content") for queue_id in accepted} == {200}, "it is kept"
     times = sorted(r.when for r in books.records if r.outcome == ACCEPTED)
     pause = max(b - a for a, b in itertools.pairwise(times))
     print(f"{len(times)} accepted, {len(deferred)} deferred; the longest pause in intake was {pause:.2f} s")

@@ -109,6 +109,7 @@ static void all_types(struct cmd_batch *b)
         {.type = CMD_ERASE, .erase = PR_SLICE_LIT("edit")},
         {.type = CMD_JOURNAL, .journal = {CMD_JOURNAL_FINISH, 1, 2, 3, 4, 5, 6, .event = MAIL_EVENT_BOUNCED}},
         {.type = CMD_READERS, .readers = {CMD_READERS_RESTORE, PR_SLICE_LIT("key"), 28, 29}},
+        {.type = CMD_KEPT, .kept = {CMD_KEPT_YIELD, PR_SLICE_LIT("12345678")}},
     };
     assert_int_equal(PR_ARRAY_LEN(commands), count_types());
     for (size_t i = 0; i < PR_ARRAY_LEN(commands); i++) {
@@ -223,6 +224,9 @@ static void assert_command(const struct cmd *c)
     case CMD_CUSTOMERS:
         assert_true(c->customers.token.bytes[0] == 21 && c->customers.wall_ms == 22);
         assert_true(pr_slice_iends(c->customers.heard, PR_SLICE_LIT("abuse")));
+        break;
+    case CMD_KEPT:
+        assert_true(c->kept.op == CMD_KEPT_YIELD && pr_slice_eq_str(c->kept.ids, "12345678"));
         break;
     case CMD_NONE:
     case CMD_TYPE_NR:

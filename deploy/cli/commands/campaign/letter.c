@@ -85,7 +85,8 @@ static void check_name(void *data, const struct hb_name *n)
     struct review *r = data;
     const json_t *column = json_object_getn(r->columns, n->name.ptr, n->name.len);
     const char *problem = NULL;
-    if (pr_slice_eq_str(n->name, CLI_LINK_NAME) || (n->is_nested && !r->is_flat))
+    if (pr_slice_eq_str(n->name, CLI_LINK_NAME) || (column == NULL && pr_slice_eq_str(n->name, MAIL_VIEW_NAME)) ||
+        (n->is_nested && !r->is_flat))
         return;
     if (column == NULL && pr_slice_istarts(n->name, PR_SLICE_LIT("unsub")))
         problem = "is not a column. The unsubscribe link is {{" CLI_LINK_NAME "}}";

@@ -7,6 +7,8 @@
 #include "common/handlebars/handlebars.h"
 #include "deploy/cli/client/api.h"
 
+#include "common/mail/options.h"
+
 #define CLI_LINK_NAME "unsubscribe_url"
 
 enum cli_part_kind { CLI_PART_HTML, CLI_PART_TEXT, CLI_PART_SUBJECT, CLI_PART_FROM, CLI_PART_REPLY_TO, CLI_PART_NR };

@@ -41,7 +41,7 @@ static const struct tag {
     {"\\[\\[\\s*" FIELD "[^]\\n]{0,80}\\]\\]", TAG_OF("another service")},
     {"(?<!\\[)\\[(?:" PERSON "|unsubscribe_?(?:url|link|preferences))\\]", TAG_OF("another service")},
     {"(?<!\\[)(?-i:\\[(?:unsubscribe|UNSUBSCRIBE)\\])(?![(:]|\\s*</a|\\s*\\{\\{)", TAG_OF("another service")},
-    {"(?:%7B){2,3}(?:%20)*+(?!%7B|unsubscribe_url)[\\w.]{1,80}(?:%20)*+(?:%7D){2,3}",
+    {"(?:%7B){2,3}(?:%20)*+(?!%7B|unsubscribe_url|view_url)[\\w.]{1,80}(?:%20)*+(?:%7D){2,3}",
      "is a tag whose braces an editor has encoded. Write {{ and }} in the source"},
     {"\\b(?:https?|mailto):[^\\s\"'<>={]{0,200}?(?:\\{|%7B){2,3}(?:\\s|%20)*+unsubscribe_url(?:\\s|%20)*+(?:\\}|%7D)*+",
      "leads nowhere: {{unsubscribe_url}} is a whole address, so remove what comes before it"},

@@ -59,7 +59,9 @@ static struct pr_slice on_value(void *data, struct pr_slice value)
 static struct pr_slice on_missing(void *data, struct pr_slice name)
 {
     (void)data;
-    return pr_slice_eq_str(name, CLI_LINK_NAME) ? name : pr_slice(NULL, 0);
+    return pr_slice_eq_str(name, MAIL_VIEW_NAME)  ? PR_SLICE_LIT("https://view.example")
+           : pr_slice_eq_str(name, CLI_LINK_NAME) ? name
+                                                  : pr_slice(NULL, 0);
 }
 
 bool cli_letter_fits(const struct cli_letter *l, struct pr_slice line, struct pr_buf *reterr_fault)

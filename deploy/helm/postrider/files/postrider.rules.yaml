@@ -676,6 +676,16 @@ groups:
           summary: "The events of a relay have no valid signature"
           description: "Its bounces, complaints and unsubscribes suppress nobody. `postrider status` names the relay."
           runbook_url: docs/runbooks.md#the-events-of-a-relay-are-refused
+      - alert: PostriderKeptMailDropped
+        expr: >-
+          sum by (cluster, namespace, instance) (postrider_problems{kind="kept_mail_dropped"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Kept mail is dropped before its time"
+          description: "It has reached keep.size, or the disk is filling. Queued mail is not affected."
+          runbook_url: docs/runbooks.md#kept-mail-is-dropped-early
       - alert: PostriderPoolMissing
         expr: >-
           sum by (cluster, namespace, instance) (postrider_problems{kind="pool_missing"}) > 0

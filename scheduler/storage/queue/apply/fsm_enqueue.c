@@ -8,6 +8,7 @@
 #include "common/pack/pack.h"
 #include "scheduler/storage/queue/apply/fsm_campaigns.h"
 #include "scheduler/storage/queue/apply/fsm_dictionary.h"
+#include "scheduler/storage/queue/apply/fsm_kept.h"
 #include "scheduler/storage/queue/apply/fsm_readers.h"
 #include "scheduler/storage/queue/apply/fsm_requests.h"
 #include "scheduler/storage/queue/apply/fsm_tenants.h"
@@ -116,6 +117,7 @@ static struct fsm_msg new_message(const struct cmd_enqueue *e, const struct rec_
         .n_chunks = e->body_id != 0 ? e->n_chunks : e->body.len > 0,
         .n_groups = (uint16_t)e->n_groups,
         .groups_left = (uint16_t)e->n_groups,
+        .keep_s = e->keep_s,
         .tenant = e->tenant,
         .pool = e->pool,
         .envelope = e->envelope,
@@ -224,7 +226,7 @@ int pr_fsm_do_enqueue(struct fsm *f, const struct cmd_enqueue *e, bool nested, e
     pr_ages_add(&f->ages, e->received_ms);
     f->counters.shown.bytes += e->size_bytes;
     f->counters.shown.enqueued++;
-    return 0;
+    return e->resends == 0 ? 0 : pr_fsm_kept_note_resend(f, e->resends, e->msg_id);
 }
 
 /* --------------------------------------------------------------------------------------------------------- uploads */

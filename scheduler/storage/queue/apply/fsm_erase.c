@@ -5,6 +5,7 @@
 #include "scheduler/storage/queue/apply/fsm_campaigns.h"
 #include "scheduler/storage/queue/apply/fsm_dictionary.h"
 #include "scheduler/storage/queue/apply/fsm_journal.h"
+#include "scheduler/storage/queue/apply/fsm_kept.h"
 #include "scheduler/storage/queue/apply/fsm_marks.h"
 #include "scheduler/storage/queue/apply/fsm_tenants.h"
 #include "scheduler/storage/queue/dictionary_rows.h"
@@ -69,7 +70,8 @@ static bool end_recipient(struct fsm *f, const struct fsm_msg *m, struct fsm_gro
     to->reported = true;
     if (to->status != MAIL_RCPT_PENDING)
         return false;
-    *to = (struct qread_rcpt){.status = MAIL_RCPT_FAILED, .reported = true, .diagnostic = PR_SLICE_LIT("erased")};
+    *to =
+        (struct qread_rcpt){.status = MAIL_RCPT_FAILED, .reported = true, .diagnostic = PR_SLICE_LIT(CMD_ERASED_TEXT)};
     pr_fsm_event(f, m, g, &(struct fsm_event){.kind = MAIL_EVENT_DELETED, .index = index, .said = to});
     return true;
 }
@@ -126,25 +128,48 @@ static void relist_chunk(struct fsm *f, const struct wire_edit *e, struct rec_ms
     m->packed_with.ptr = list;
 }
 
+static bool is_listed(const struct wire_edit *e, const struct rec_msg *m)
+{
+    return e->part < m->packed_with.len / PACK_ID_LEN;
+}
+
+static int admit_chunk(struct fsm *f, const struct wire_edit *e, const struct rec_msg *m)
+{
+    enum fsm_status status = FSM_OK;
+    if (m->body_id != e->seen || e->body_id <= f->counters.last_id || e->part >= m->n_chunks ||
+        (e->key.len > 0 && (e->key.len != PACK_ID_LEN || !is_listed(e, m))))
+        return PR_ECONFLICT;
+    PR_TRY(pr_fsm_dictionary_take(f, e->key, &status));
+    return status == FSM_OK ? 0 : PR_ECONFLICT;
+}
+
+static int edit_kept_chunk(struct fsm *f, const struct wire_edit *e)
+{
+    struct kept_mail before;
+    PR_TRY(pr_fsm_kept_load(f, e->msg_id, &before));
+    PR_TRY(admit_chunk(f, e, &before.rec));
+    struct kept_mail now = before;
+    PR_TRY(move_chunks(f, e, &now.rec));
+    if (is_listed(e, &now.rec))
+        relist_chunk(f, e, &now.rec);
+    pr_fsm_kept_replace(f, e->msg_id, &before, &now);
+    return 0;
+}
+
 static int edit_chunk(struct fsm *f, const struct wire_edit *e)
 {
     struct fsm_msg m;
-    enum fsm_status status = FSM_OK;
-    PR_TRY(pr_fsm_load_msg(f, e->msg_id, &m));
-    bool listed = e->part < m.rec.packed_with.len / PACK_ID_LEN;
-    if (m.rec.body_id != e->seen || e->body_id <= f->counters.last_id || e->part >= m.rec.n_chunks ||
-        (e->key.len > 0 && (e->key.len != PACK_ID_LEN || !listed)))
-        return PR_ECONFLICT;
+    int err = pr_fsm_load_msg(f, e->msg_id, &m);
+    if (err != 0)
+        return err == PR_ENOTFOUND ? edit_kept_chunk(f, e) : err;
     for (uint16_t i = 0; i < m.rec.n_groups; i++)
         PR_TRY(check_idle(f, m.id, i));
-    PR_TRY(pr_fsm_dictionary_take(f, e->key, &status));
-    if (status != FSM_OK)
-        return PR_ECONFLICT;
+    PR_TRY(admit_chunk(f, e, &m.rec));
     uint64_t stored_bytes = m.rec.stored_bytes;
     pr_fsm_tenant_remove(f, &m);
     PR_TRY(move_chunks(f, e, &m.rec));
     pr_fsm_tenant_add(f, &m);
-    if (listed) {
+    if (is_listed(e, &m.rec)) {
         relist_chunk(f, e, &m.rec);
         f->counters.shown.packing.stored_bytes += m.rec.stored_bytes - stored_bytes;
     }

@@ -118,6 +118,7 @@ struct fsm {
     struct pr_arena arena;
     struct pr_buf record, name; /* scratch for encoding */
     struct pr_buf released;     /* fsm_dictionary.c */
+    int kept_error;             /* fsm_kept.h */
     int readers_error;          /* fsm_readers.h */
     pr_wall now;
     uint64_t index, term;

@@ -178,6 +178,8 @@ static int finish(struct fsm *f, const struct cmd_journal *c)
         pr_fsm_withdrawn(f, &m, c->group, c->index);
     g.rec.rcpts[c->index] = (struct qread_rcpt){
         .status = c->event == MAIL_EVENT_DELIVERED ? MAIL_RCPT_DELIVERED : MAIL_RCPT_FAILED, .reported = true};
+    if (c->event == MAIL_EVENT_DELETED && m.rec.keep_s > 0)
+        g.rec.rcpts[c->index].diagnostic = PR_SLICE_LIT(CMD_DELETED_TEXT);
     pr_fsm_event(f, &m, &g, &(struct fsm_event){.kind = (enum mail_event)c->event, .index = c->index});
     if (g.rec.n_pending == 1)
         pr_fsm_unschedule(f, &m, &g, leased ? &lease : NULL);

@@ -11,7 +11,7 @@
 #include "common/base/assert.h"
 #include "scheduler/storage/queue/apply/fsm_campaigns.h"
 #include "scheduler/storage/queue/apply/fsm_readers.h"
-#include "scheduler/storage/queue/apply/fsm_dictionary.h"
+#include "scheduler/storage/queue/apply/fsm_kept.h"
 #include "scheduler/storage/queue/erasure_rows.h"
 #include "scheduler/storage/queue/apply/fsm_tenants.h"
 
@@ -179,6 +179,7 @@ void pr_fsm_store_group(struct fsm *f, struct fsm_msg *m, struct fsm_group *g)
         pr_rec_group_encode(&g->rec, &f->record);
         pr_stage_put(f->stage, KV_RCPT, key_slice(&k), pr_buf_slice(&f->record));
     } else {
+        pr_fsm_keep_group(f, m, g);
         pr_stage_remove(f->stage, KV_RCPT, key_slice(&k));
     }
     g->had_pending = pending;
@@ -244,17 +245,14 @@ void pr_fsm_end_msg(struct fsm *f, const struct fsm_msg *m)
     pr_fsm_tenant_remove(f, m);
     pr_fsm_campaigns_gone(f->campaigns, m);
     pr_fsm_readers_gone(f, m);
+    if (!pr_fsm_keep_message(f, m))
+        pr_fsm_drop_content(f, &m->rec);
     if (m->rec.packed_with.len > 0) {
-        pr_fsm_dictionaries_release(f, m->rec.packed_with);
         f->counters.shown.packing.real_bytes -= m->rec.size_bytes;
         f->counters.shown.packing.stored_bytes -= m->rec.stored_bytes;
     }
     struct key k = pr_key_msg(m->id);
     pr_stage_remove(f->stage, KV_MSG, key_slice(&k));
-    for (uint32_t i = 0; i < m->rec.n_chunks; i++) {
-        k = pr_key_body(m->rec.body_id, i);
-        pr_stage_remove(f->stage, KV_BODY, key_slice(&k));
-    }
     k = pr_key_expq(m->rec.check_minute, EXPQ_CHECK, m->id);
     pr_stage_remove(f->stage, KV_EXPQ, key_slice(&k));
     if (m->rec.report_minute != 0) {

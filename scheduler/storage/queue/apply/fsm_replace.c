@@ -63,6 +63,8 @@ static void end_pending(struct fsm *f, struct fsm_msg *m, struct fsm_group *g, s
             pr_fsm_event(f, m, g, &(struct fsm_event){.kind = MAIL_EVENT_DELETED, .index = i, .said = &said});
             g->rec.rcpts[i].status = MAIL_RCPT_FAILED;
             g->rec.rcpts[i].reported = true;
+            if (m->rec.keep_s > 0) /* it did not get the message */
+                g->rec.rcpts[i].diagnostic = PR_SLICE_LIT(CMD_DELETED_TEXT);
             ended++;
         }
     if (ended == g->rec.n_pending && !g->rec.parked) {
