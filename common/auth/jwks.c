@@ -23,23 +23,6 @@ struct pr_jwks {
     size_t n;
 };
 
-/* base64url without padding (RFC 7515 2). */
-static bool decode(struct pr_slice in, struct pr_buf *out)
-{
-    struct pr_buf text = {0};
-    for (size_t i = 0; i < in.len; i++) {
-        char c = in.ptr[i];
-        if (c == '+' || c == '/' || c == '=')
-            c = '\0'; /* not of this alphabet */
-        pr_buf_char(&text, c == '-' ? '+' : c == '_' ? '/' : c);
-    }
-    while (text.len % 4 != 0)
-        pr_buf_char(&text, '=');
-    bool ok = pr_mail_base64_decode(pr_buf_slice(&text), out) == 0;
-    pr_buf_fini(&text);
-    return ok;
-}
-
 /* ---- keys ---- */
 
 static BIGNUM *number(const json_t *key, const char *name)
@@ -47,7 +30,7 @@ static BIGNUM *number(const json_t *key, const char *name)
     struct pr_buf bytes = {0};
     const char *text = json_string_value(json_object_get(key, name));
     BIGNUM *n = NULL;
-    if (text != NULL && decode(pr_slice_str(text), &bytes) && bytes.len > 0 && bytes.len <= 2048)
+    if (text != NULL && pr_base64url_decode(pr_slice_str(text), &bytes) && bytes.len > 0 && bytes.len <= 2048)
         n = BN_bin2bn((const unsigned char *)bytes.ptr, (int)bytes.len, NULL);
     pr_buf_fini(&bytes);
     return n;
@@ -95,8 +78,8 @@ static EVP_PKEY *ec_key(const json_t *key)
         if (strcmp(name, curves[i].name) == 0)
             c = &curves[i];
     pr_buf_char(&point, '\4'); /* uncompressed */
-    if (c != NULL && x != NULL && y != NULL && decode(pr_slice_str(x), &point) && point.len == 1 + c->bytes &&
-        decode(pr_slice_str(y), &point) && point.len == 1 + 2 * c->bytes) {
+    if (c != NULL && x != NULL && y != NULL && pr_base64url_decode(pr_slice_str(x), &point) && point.len == 1 + c->bytes &&
+        pr_base64url_decode(pr_slice_str(y), &point) && point.len == 1 + 2 * c->bytes) {
         OSSL_PARAM_BLD *b = OSSL_PARAM_BLD_new();
         if (OSSL_PARAM_BLD_push_utf8_string(b, OSSL_PKEY_PARAM_GROUP_NAME, c->group, 0) == 1 &&
             OSSL_PARAM_BLD_push_octet_string(b, OSSL_PKEY_PARAM_PUB_KEY, point.ptr, point.len) == 1)
@@ -112,7 +95,7 @@ static EVP_PKEY *ed_key(const json_t *key)
     const char *name = json_string_value(json_object_get(key, "crv")), *x = json_string_value(json_object_get(key, "x"));
     struct pr_buf bytes = {0};
     EVP_PKEY *pkey = NULL;
-    if (name != NULL && strcmp(name, "Ed25519") == 0 && x != NULL && decode(pr_slice_str(x), &bytes) && bytes.len == 32)
+    if (name != NULL && strcmp(name, "Ed25519") == 0 && x != NULL && pr_base64url_decode(pr_slice_str(x), &bytes) && bytes.len == 32)
         pkey = EVP_PKEY_new_raw_public_key(EVP_PKEY_ED25519, NULL, (const unsigned char *)bytes.ptr, bytes.len);
     pr_buf_fini(&bytes);
     return pkey;
@@ -235,8 +218,8 @@ const char *pr_jwks_open(const struct pr_jwks *k, struct pr_slice token, struct 
     struct pr_slice coded_header = pr_slice_cut(token, '.', &rest), coded_claims = pr_slice_cut(rest, '.', &coded_signature);
     struct pr_buf header = {0}, claims = {0}, signature = {0};
     const char *why = "not a signed token (JWT)";
-    if (rest.ptr != NULL && coded_signature.ptr != NULL && decode(coded_header, &header) && decode(coded_claims, &claims) &&
-        decode(coded_signature, &signature) && signature.len > 0) {
+    if (rest.ptr != NULL && coded_signature.ptr != NULL && pr_base64url_decode(coded_header, &header) && pr_base64url_decode(coded_claims, &claims) &&
+        pr_base64url_decode(coded_signature, &signature) && signature.len > 0) {
         json_t *h = pr_tree_read(pr_buf_slice(&header), JSON_REJECT_DUPLICATES, NULL);
         why = check(k, h, pr_slice(token.ptr, coded_header.len + 1 + coded_claims.len), pr_buf_slice(&signature));
         json_decref(h);

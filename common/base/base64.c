@@ -92,3 +92,30 @@ int pr_mail_base64_decode(struct pr_slice in, struct pr_buf *out)
     out->len += len;
     return 0;
 }
+
+void pr_base64url_encode(struct pr_slice in, struct pr_buf *out)
+{
+    const size_t from = out->len;
+    pr_mail_base64_encode(in, out);
+    while (out->len > from && out->ptr[out->len - 1] == '=')
+        out->len--;
+    for (size_t i = from; i < out->len; i++)
+        if (out->ptr[i] == '+' || out->ptr[i] == '/')
+            out->ptr[i] = out->ptr[i] == '+' ? '-' : '_';
+}
+
+bool pr_base64url_decode(struct pr_slice in, struct pr_buf *out)
+{
+    struct pr_buf text = {0};
+    bool ok = true;
+    for (size_t i = 0; i < in.len; i++) {
+        const char c = in.ptr[i];
+        ok = ok && c != '+' && c != '/' && c != '=';
+        pr_buf_char(&text, (char)(c == '-' ? '+' : c == '_' ? '/' : c));
+    }
+    while (text.len % 4 != 0)
+        pr_buf_char(&text, '=');
+    ok = ok && pr_mail_base64_decode(pr_buf_slice(&text), out) == 0;
+    pr_buf_fini(&text);
+    return ok;
+}

@@ -9,6 +9,9 @@ void pr_mail_base64_encode(struct pr_slice in, struct pr_buf *out);
 /* Appends the decoded octets. PR_EPARSE: out is unchanged. Only one text is accepted for each octet string, so encoding
  * the result gives the same text. */
 PR_MUST_USE int pr_mail_base64_decode(struct pr_slice in, struct pr_buf *out);
+/* The same without padding, in the alphabet for URLs (section 5). */
+void pr_base64url_encode(struct pr_slice in, struct pr_buf *out);
+PR_MUST_USE bool pr_base64url_decode(struct pr_slice in, struct pr_buf *out);
 /* Would it be decoded? */
 bool pr_base64_valid(struct pr_slice text);
 /* How many digits the text begins with. */

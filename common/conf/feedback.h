@@ -31,4 +31,6 @@ void pr_config_feedback_forward_to(const struct pr_config *c, struct pr_buf *out
 /* NULL: the source has no entry in feedback.relays. */
 const struct pr_conf_feedback_relay *pr_config_feedback_relay(const struct pr_config *c, struct pr_slice source);
 
+static inline bool pr_config_can_track(const struct pr_config *c) { return pr_config_makes_links(c) && pr_config_events_on(c); }
+
 #endif

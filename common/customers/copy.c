@@ -70,6 +70,8 @@ static size_t take_all(struct cust_object *o, void *memory)
         take_template(&c, &o->as_template);
     else if (o->kind == CUST_LIST)
         take_list(&c, &o->as_list);
+    else
+        take(&c, &o->as_tenant.link_host);
     for (size_t i = 0; o->kind == CUST_TENANT && i < MAIL_CLASS_NR; i++)
         take(&c, &o->as_tenant.pool[i]);
     take(&c, &o->name);

@@ -34,6 +34,8 @@ struct cust_tenant {
     uint64_t queue_messages, queue_bytes;
     uint64_t lifetime_ms[MAIL_CLASS_NR];
     struct pr_slice pool[MAIL_CLASS_NR];
+    bool track;
+    struct pr_slice link_host;
 };
 
 /* A private key or a webhook's secret. Stored objects have it encrypted. Only a deliverer gets a key in clear. */

@@ -135,6 +135,17 @@ void pr_http_add_items(const struct pr_http_request *r, const char *name, struct
     }
 }
 
+void pr_http_redirect(const struct pr_http_request *r, struct pr_slice url, struct pr_http_response *out)
+{
+    struct pr_http_request *ours = (struct pr_http_request *)(uintptr_t)r;
+    pr_buf_clear(&ours->list);
+    pr_buf_add(&ours->list, url);
+    (void)pr_buf_cstr(&ours->list);
+    ours->list_name = MHD_HTTP_HEADER_LOCATION;
+    out->status = MHD_HTTP_FOUND;
+    out->content_type = "text/plain";
+}
+
 struct pr_slice pr_http_body(const struct pr_http_request *r)
 {
     return pr_buf_slice(&r->body);

@@ -96,6 +96,9 @@ void pr_http_relay_refusal(const struct pr_http_request *r, struct pr_slice body
  * header; its name is static. */
 void pr_http_add_items(const struct pr_http_request *r, const char *name, struct pr_slice items);
 
+/* 302. The URL is printable ASCII. It takes the place of that header. */
+void pr_http_redirect(const struct pr_http_request *r, struct pr_slice url, struct pr_http_response *out);
+
 /* For requests that are allowed only over the unix socket. False: a 403 is in *out. */
 bool pr_http_is_local(const struct pr_http_request *req, struct pr_http_response *out);
 /* The same for an endpoint that is read piece by piece: `after` in the query is the "next" of the previous answer, 0 if

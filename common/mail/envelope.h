@@ -144,6 +144,7 @@ struct mail_envelope {
     struct pr_slice placeholder; /* the text in its body that each recipient's unsubscribe link replaces; empty: none */
     struct mail_sender_data data;
     struct pr_slice view_key;  /* lets the link in its body read it (options.h); empty: it has none */
+    struct pr_slice link_host; /* its tenant's, for tracked links; empty: ours */
     struct pr_slice resend_of; /* the queue id of the kept message that it is a copy of; empty: none */
     uint32_t lifetime_s; /* the sender's; it can only shorten that of the queue. 0: none */
     bool requeued;       /* its recipients replace earlier ones, which have been billed */

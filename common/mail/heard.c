@@ -35,6 +35,8 @@ const char *const pr_mail_event_names[MAIL_EVENT_NR] = {
     [MAIL_EVENT_REFUSED] = "refused",
     [MAIL_EVENT_LIMIT_NEAR] = "limit_near",
     [MAIL_EVENT_LIMIT_REACHED] = "limit_reached",
+    [MAIL_EVENT_OPENED] = "opened",
+    [MAIL_EVENT_CLICKED] = "clicked",
 };
 
 const char *const pr_mail_cause_names[MAIL_CAUSE_NR] = {"manual", "bounce", "complaint", "unsubscribe"};
@@ -116,7 +118,7 @@ int pr_mail_heard_next(struct pr_slice *in, struct mail_heard *ret)
     if (pr_get_u8(&item, &ret->former_shard) != 0)
         ret->former_shard = 0;
     if (pr_get_len16(&item, &ret->data.metadata) != 0 || pr_get_len16(&item, &ret->data.tags) != 0)
-        ret->data = (struct mail_sender_data){{NULL, 0}, {NULL, 0}};
+        ret->data = (struct mail_sender_data){0};
     if (pr_get_len16(&item, &ret->source) != 0 || pr_get_len16(&item, &ret->delivered_to) != 0 || pr_get_len16(&item, &ret->signers) != 0)
         ret->source = ret->delivered_to = ret->signers = pr_slice(NULL, 0);
     if (pr_get_le64(&item, &ret->link_msg_id) != 0)

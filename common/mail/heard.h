@@ -46,10 +46,15 @@ enum mail_event {
     MAIL_EVENT_REFUSED,
     MAIL_EVENT_LIMIT_NEAR,
     MAIL_EVENT_LIMIT_REACHED,
+    /* `code` has their marks, and `diagnostic` the URL of a click. */
+    MAIL_EVENT_OPENED,
+    MAIL_EVENT_CLICKED,
     MAIL_EVENT_NR,
 };
-/* Bits of the kinds that a reader gets without asking for them. */
-enum { MAIL_EVENTS_USUAL = (1 << MAIL_EVENT_REFUSED) - 1 };
+_Static_assert(MAIL_EVENT_NR <= 32, "sets of kinds are bits of an unsigned int");
+#define MAIL_EVENTS_READ (1U << MAIL_EVENT_OPENED | 1U << MAIL_EVENT_CLICKED)
+/* The kinds that a reader of the log gets without asking for them. */
+#define MAIL_EVENTS_USUAL (((1U << MAIL_EVENT_REFUSED) - 1) | MAIL_EVENTS_READ)
 extern const char *const pr_mail_event_names[MAIL_EVENT_NR];
 /* MAIL_EVENT_NR: there is none of this name. */
 enum mail_event pr_mail_event_named(struct pr_slice name);
@@ -59,6 +64,21 @@ static inline bool pr_mail_event_is_final(enum mail_event e)
 {
     return e == MAIL_EVENT_DELIVERED || e == MAIL_EVENT_BOUNCED || e == MAIL_EVENT_EXPIRED || e == MAIL_EVENT_DELETED;
 }
+
+static inline bool pr_mail_event_is_read(enum mail_event e) { return e == MAIL_EVENT_OPENED || e == MAIL_EVENT_CLICKED; }
+
+/* The marks of an open or a click. "First" is among those of its kind for this recipient. Stored: never renumber. */
+enum {
+    MAIL_BY_PREFETCH = 1,
+    MAIL_BY_SCANNER = 2,
+    MAIL_BY_MACHINE = MAIL_BY_PREFETCH | MAIL_BY_SCANNER,
+    MAIL_FIRST = 4, /* these two leave machines out */
+    MAIL_FIRST_ON_LINK = 8,
+    MAIL_FIRST_OF_ALL = 16,
+    MAIL_FIRST_ON_LINK_OF_ALL = 32,
+};
+/* The same open or click within this time is one event. */
+enum { MAIL_READ_REPEAT_MS = 2000 };
 
 /* Why an address is suppressed. Stored: never reorder. */
 enum mail_cause { MAIL_CAUSE_MANUAL, MAIL_CAUSE_BOUNCE, MAIL_CAUSE_COMPLAINT, MAIL_CAUSE_UNSUBSCRIBE, MAIL_CAUSE_NR };

@@ -5,7 +5,14 @@
 static const struct {
     const char *word;
     unsigned bits;
-} words[] = {{"never-keep", MAIL_NEVER_KEEP}, {"view-link", MAIL_VIEW_LINK}};
+} words[] = {{"never-keep", MAIL_NEVER_KEEP},
+             {"view-link", MAIL_VIEW_LINK},
+             {"track", MAIL_TRACK},
+             {"track-opens", MAIL_TRACK_OPENS},
+             {"track-clicks", MAIL_TRACK_CLICKS},
+             {"no-track", MAIL_NO_OPENS | MAIL_NO_CLICKS},
+             {"no-track-opens", MAIL_NO_OPENS},
+             {"no-track-clicks", MAIL_NO_CLICKS}};
 
 bool pr_mail_options_read(struct pr_slice list, unsigned *options)
 {

@@ -103,6 +103,7 @@ void pr_wire_envelope_encode(const struct mail_envelope *e, struct pr_buf *out)
     p.sole_notice = e->sole_notice;
     p.options = e->data.options;
     p.view_key = pb_from(e->view_key);
+    p.link_host = pb_from(e->link_host);
     p.resend_of = pb_from(e->resend_of);
     Postrider__Timing timing = POSTRIDER__TIMING__INIT;
     if (pr_mail_is_timed(&e->timing) || e->timing.priority != 0 || e->lifetime_s != 0 || e->imported.at.ms != 0) { /* see pr_wire_envelope_may_be_timed */
@@ -162,6 +163,7 @@ int pr_wire_envelope_decode(struct pr_slice in, struct pr_arena *arena, struct m
         .placeholder = pb_slice(p->placeholder),
         .data = {pb_slice(p->metadata), pb_slice(p->tags), p->options},
         .view_key = pb_slice(p->view_key),
+        .link_host = pb_slice(p->link_host),
         .resend_of = pb_slice(p->resend_of),
         .lifetime_s = p->lifetime_s,
         .subject = pb_slice(p->subject),

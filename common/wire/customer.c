@@ -73,6 +73,8 @@ static Postrider__CustTenant *put_tenant(struct pr_arena *arena, const struct cu
     p->monthly_quota = t->monthly_quota;
     p->queue_messages = t->queue_messages;
     p->queue_bytes = t->queue_bytes;
+    p->track = t->track;
+    p->link_host = pb_from(t->link_host);
     p->has_reserve = t->has_reserve;
     p->reserve_percent = t->reserve_percent;
     p->n_lifetime_ms = p->n_pool = MAIL_CLASS_NR;
@@ -212,6 +214,8 @@ static int get_tenant(const Postrider__CustTenant *p, struct cust_tenant *t)
                               .monthly_quota = p->monthly_quota,
                               .queue_messages = p->queue_messages,
                               .queue_bytes = p->queue_bytes,
+                              .track = p->track != 0,
+                              .link_host = pb_slice(p->link_host),
                               .has_reserve = p->has_reserve != 0,
                               .reserve_percent = p->reserve_percent};
     for (size_t i = 0; i < MAIL_CLASS_NR; i++) {

@@ -6,6 +6,7 @@
 #include "common/mail/client/client.h"
 #include "common/mail/envelope.h"
 #include "deliverer/core/results/judgement.h"
+#include "deliverer/shell/message/tracked.h"
 
 /* For unpacking.c. */
 struct job_packing {
@@ -45,8 +46,9 @@ struct job {
     bool sealed;    /* signed, or known to stay unsigned: mail.prefix is final */
     const struct dlv_domain *domain; /* the sending domain that signs it (domain_keys.h); NULL: none */
     struct pr_slice proof;           /* the header field that proves its recipient (personal.h) */
-    struct pr_slice view_link;       /* the same for MAIL_VIEW_PLACEHOLDER */
-    struct pr_slice link;            /* takes the place of the envelope's placeholder; empty: the body stays as it is */
+    struct dlv_tracked tracked;
+    struct pr_slice view_link; /* the same for MAIL_VIEW_PLACEHOLDER */
+    struct pr_slice link;      /* takes the place of the envelope's placeholder; empty: the body stays as it is */
     struct pr_slice signed_before, signed_as; /* kept_signatures.h: of an earlier attempt, of this one */
     struct mail_transcoder *coder; /* converts a content in chunks as mail.fit says; NULL: not begun, or not needed */
     bool looked;                   /* it has read the content once */

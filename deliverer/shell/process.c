@@ -28,6 +28,7 @@
 #include "common/sys/in_hand.h"
 #include "deliverer/nexthop/events.h"
 #include "deliverer/shell/checkup/checkup.h"
+#include "deliverer/shell/checkup/link_hosts.h"
 #include "deliverer/shell/connect/access_tokens.h"
 #include "deliverer/shell/metrics.h"
 #include "deliverer/shell/message/signing.h"
@@ -170,6 +171,7 @@ static void clear(struct process *p)
     pr_bus_ctx_free(p->node.bus);
     dlv_tokens_free(p->node.tokens);
     dlv_checkup_free(p->node.checkup);
+    dlv_link_hosts_free(p->node.link_hosts);
     dlv_journal_dir_close(&p->node.journals);
     pr_in_hand_close(p->node.in_hand);
     pr_metrics_free(p->node.metrics);
@@ -305,6 +307,7 @@ static int on_start(struct pr_daemon *d, void *data)
     }
     p->node.tokens = dlv_tokens_new(p->node.journals.path);
     p->node.checkup = dlv_checkup_new(p->node.log);
+    p->node.link_hosts = dlv_link_hosts_new(p->node.log);
     struct pr_buf note = {0};
     pr_buf_printf(&note, "%s/in-hand", p->node.journals.path);
     p->node.in_hand = pr_in_hand_open(pr_buf_cstr(&note));

@@ -39,6 +39,7 @@ struct dlv_node {
     uint64_t withdrawn_until_ms; /* atomic; so long its sources are not offered (own_faults.h) */
     struct dlv_tokens *tokens;
     struct dlv_checkup *checkup;
+    struct dlv_link_hosts *link_hosts;
     struct dlv_outages *outages;
     struct dlv_dead_sources *dead_sources;
     struct dlv_sts_absent *sts_absent;

@@ -16,6 +16,7 @@
 #include "common/net/failures.h"
 #include "common/sys/choices.h"
 #include "deliverer/shell/checkup/checkup.h"
+#include "deliverer/shell/checkup/link_hosts.h"
 #include "deliverer/shell/connect/access_tokens.h"
 #include "deliverer/shell/connect/agents.h"
 #include "deliverer/shell/connect/attempt.h"
@@ -117,6 +118,7 @@ static void run_timers(struct dlv_worker *w, pr_mono now)
     if (w->index == 0) {
         dlv_tokens_tick(w->node->tokens, w->set->config, w->node->log);
         dlv_checkup_tick(w->node->checkup, w->set->config);
+        dlv_link_hosts_tick(w->node->link_hosts, w->set->config);
     }
     dlv_tls_counts_tick(w, now);
     dlv_agents_collect(w, false);

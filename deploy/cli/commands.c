@@ -236,7 +236,7 @@ const struct cli_command cli_commands[] = {
      "Without --origin it ends the operator's suspension or, if there is none, the reputation guard's.\n"},
     {"campaign", "send", "CAMPAIGN READERS LETTER", 3, 3,
      TAKES(CLI_FROM, CLI_SUBJECT, CLI_REPLY_TO, CLI_TEXT_FILE, CLI_TEST, CLI_SEND_AT, CLI_DRY_RUN, CLI_YES, CLI_LIMIT,
-           READS_LIST, CLI_SEND_IF, CLI_READ_AS, CLI_HOURS, CLI_TIME_ZONE, CLI_ATTACH,
+           READS_LIST, CLI_SEND_IF, CLI_READ_AS, CLI_HOURS, CLI_TIME_ZONE, CLI_ATTACH, CLI_TRACK,
            CLI_TENANT, CLI_NEW_NAME, CLI_LIST, CLI_CLASS, CLI_ALLOW_DUPLICATES, CLI_INJECT_URL),
      CLI_SHAPING, cli_cmd_campaign_send, "send a letter to each reader in a list, once",
      "  postrider campaign send spring readers.csv letter.html --from news@example.com --subject 'Our sale'\n\n"
@@ -251,6 +251,10 @@ const struct cli_command cli_commands[] = {
      "list campaigns with their state and progress",
      "A campaign is scheduled, sending, suspended, cancelled or done. The numbers are recipients. One that `campaign send`\n"
      "did not submit is done when its queue is empty and it has had no new mail for five minutes.\n"},
+    {"campaign", "readers", "CAMPAIGN", 1, 1, TAKES(CLI_TENANT, CLI_CLICKED, CLI_MACHINES), CLI_SHAPING, cli_cmd_campaign_readers,
+     "list who has opened or clicked, for `campaign send`",
+     "  postrider campaign readers spring > active.csv\n\n"
+     "The campaign must have been sent with --track. Exit code 7: the list may be incomplete.\n"},
     {"campaign", "hours", "CAMPAIGN HOURS", 2, 2, TAKES(WISHES, CLI_TIME_ZONE, CLI_TENANT, CLI_NEW_NAME), CLI_SHAPING, cli_cmd_campaign_hours,
      "set, change or remove the sending hours of a campaign",
      "  postrider campaign hours spring 08:00-20:00 --time-zone Europe/Berlin\n\n"
@@ -348,7 +352,7 @@ const struct cli_command cli_commands[] = {
      "campaign that you name. So does an empty list from a log that has dropped events.\n"},
     {"events", "tail", "", 0, 0, TAKES(CLI_LIMIT), CLI_EVENTS, cli_cmd_events_tail, "show live events of all messages",
      "Use -o jsonl for programs. Stops after --limit events, after --timeout, or on Ctrl-C.\n"},
-    {"stats", NULL, "", 0, 0, TAKES(OF_STATS, CLI_DOMAIN, CLI_CLASS, CLI_BY, CLI_STEP, CLI_SORT_BY),
+    {"stats", NULL, "", 0, 0, TAKES(OF_STATS, CLI_DOMAIN, CLI_CLASS, CLI_BY, CLI_STEP, CLI_SORT_BY, CLI_MACHINES),
      CLI_MONITOR, cli_cmd_stats, "show delivery statistics by provider, tenant, campaign or source",
      "Needs statistics.enabled. Covers the last 24 hours, or up to 13 months with --since. The sparkline shows delivered\n"
      "mail, or the figure given to --sort-by, like deferred or complained. P95 is the time to delivery. Groups beyond --limit\n"

@@ -686,6 +686,16 @@ groups:
           summary: "Kept mail is dropped before its time"
           description: "It has reached keep.size, or the disk is filling. Queued mail is not affected."
           runbook_url: docs/runbooks.md#kept-mail-is-dropped-early
+      - alert: PostriderTrackingUnavailable
+        expr: >-
+          sum by (cluster, namespace, instance) (postrider_problems{kind="tracking_unavailable"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Opens and clicks are not tracked as asked"
+          description: "Mail is delivered, and its links work. `postrider status` names the cause."
+          runbook_url: docs/runbooks.md#opens-and-clicks-are-not-tracked
       - alert: PostriderPoolMissing
         expr: >-
           sum by (cluster, namespace, instance) (postrider_problems{kind="pool_missing"}) > 0

@@ -750,6 +750,18 @@ tests:
           - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderKeptMailDropped", alertstate="firing"}'
             value: 1
 
+  - name: PostriderTrackingUnavailable
+    interval: 1m
+    input_series:
+      - series: 'postrider_problems{namespace="mail",instance="a",kind="tracking_unavailable"}'
+        values: 0x2 1x8
+    promql_expr_test:
+      - expr: ALERTS{alertname="PostriderTrackingUnavailable", alertstate="firing"}
+        eval_time: 9m
+        exp_samples:
+          - labels: 'ALERTS{namespace="mail", instance="a", severity="warning", alertname="PostriderTrackingUnavailable", alertstate="firing"}'
+            value: 1
+
   - name: PostriderPoolMissing
     interval: 1m
     input_series:

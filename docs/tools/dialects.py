@@ -15,7 +15,7 @@ by SMTP, 550. A refused option passes if it is empty or switched off. `*` stands
 See also the [limits](limits.md#mail-by-http).
 
 The subject and header fields may be folded, and may have encoded words (RFC 2047). Postrider composes the message itself, so it ignores
-the header fields `MIME-Version`, `Content-Type`, `Content-Transfer-Encoding` and `Content-Disposition`."""
+the header fields `MIME-Version`, `Content-Type`, `Content-Transfer-Encoding` and `Content-Disposition`."""  # noqa: E501
 CALLS = {
     "Mailgun": """`POST /v3/DOMAIN/messages` and `messages.mime` take a form, with Basic authentication.
 
@@ -26,7 +26,7 @@ CALLS = {
 
 `GET /v3/DOMAIN/events` takes `begin`, `end`, `ascending=yes`, `limit`, `event` (with OR), `tags` (with AND), `recipient`,
 `message-id` and `severity`. `DELETE /v3/DOMAIN/bounces/ADDRESS` lifts a suppression of that cause, and so do
-`complaints` and `unsubscribes`.""",
+`complaints` and `unsubscribes`.""",  # noqa: E501
     "SendGrid": """`POST /v3/mail/send` takes JSON, also with gzip, and a bearer token.
 
 | calls below `/v3/` | work on |
@@ -34,7 +34,7 @@ CALLS = {
 | `asm/groups`, with their `suppressions` and `search`; `asm/suppressions` | the tenant's [lists](../events/lists.md), and who has left them |
 | `asm/suppressions/global`, `suppression/unsubscribes` | who has left all mail |
 | `suppression/bounces`, `suppression/spam_reports` | bounces and complaints, which you can list and delete |
-| `suppression/blocks`, `suppression/invalid_emails` | nothing: blocks suppress nobody, and invalid addresses are bounces |""",
+| `suppression/blocks`, `suppression/invalid_emails` | nothing: blocks suppress nobody, and invalid addresses are bounces |""",  # noqa: E501
     "Other": "The control fields of Amazon SES, Mandrill, Mailjet, Postmark and SparkPost, and Mailgun's other fields.",
 }
 

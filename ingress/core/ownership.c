@@ -173,6 +173,8 @@ static void take_tenant(struct ing_ownership *o, const struct cust_object *tenan
     if (tenant != NULL && !o->of.in_file) {
         o->confined = true;
         o->pool = pr_arena_dup(&o->arena, tenant->as_tenant.pool[o->class_]);
+        o->link_host = pr_arena_dup(&o->arena, tenant->as_tenant.link_host);
+        o->track = tenant->as_tenant.track;
     }
     if (o->confined || o->of.in_file)
         begin_domains(o);

@@ -41,7 +41,9 @@ struct ing_ownership {
     bool confined;
     struct pr_slice signer; /* YES, with a header: the sending domain of the first From address, unless granted */
     struct pr_slice pool;   /* the tenant's for the class; empty: none */
-    struct pr_slice why;    /* NO and REVOKED: for the client, with a NUL behind it */
+    struct pr_slice link_host;
+    bool track;          /* these two are the tenant's too */
+    struct pr_slice why; /* NO and REVOKED: for the client, with a NUL behind it */
     /* By the credential as it is now, which may be narrower than when the session began. */
     struct cust_limits limits;
     enum mail_class class_;

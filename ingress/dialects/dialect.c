@@ -129,6 +129,12 @@ bool ing_dialect_put_header(struct ing_translation *t, json_t *to, struct pr_sli
     return ok;
 }
 
+void ing_dialect_put_tracking(struct ing_translation *t, const char *what, bool on)
+{
+    (void)json_array_append_new(ing_dialect_list(t->request, "options"),
+                                json_sprintf("%strack%s", on ? "" : "no-", what));
+}
+
 bool ing_dialect_put_time(struct ing_translation *t, json_t *to, pr_wall release)
 {
     struct pr_buf text = {0};

@@ -80,6 +80,8 @@ bool ing_dialect_put_line(struct ing_translation *t, json_t *to, struct pr_slice
                           bool free_text);
 /* to: the request, or an entry of its recipients. */
 bool ing_dialect_put_header(struct ing_translation *t, json_t *to, struct pr_slice name, struct pr_slice value);
+/* what: "", "-opens" or "-clicks". */
+void ing_dialect_put_tracking(struct ing_translation *t, const char *what, bool on);
 bool ing_dialect_put_time(struct ing_translation *t, json_t *to, pr_wall release);
 /* Appends a value as a substitution gives it: a string as it is, nothing for null, anything else as JSON. */
 void ing_dialect_add_value(const json_t *value, struct pr_buf *out);

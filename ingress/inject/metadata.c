@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/json/read.h"
+#include "common/mail/options.h"
 #include "common/mail/sender_data.h"
 #include "common/mail/text.h"
 #include "ingress/dialects/dialect.h"
@@ -114,6 +115,9 @@ static const char *add_members(const json_t *request, struct mail_sender_data *d
     for (size_t i = 0; fit && i < json_array_size(tags); i++)
         fit = pr_mail_tags_add(ing_dialect_text(json_array_get(tags, i)), &text);
     data->tags = pr_arena_take(arena, &text);
+    const json_t *options = json_object_get(request, "options");
+    for (size_t i = 0; i < json_array_size(options); i++)
+        (void)!pr_mail_options_read(ing_dialect_text(json_array_get(options, i)), &data->options);
     struct pr_slice pool = ing_dialect_text(json_object_get(request, "pool"));
     if (said->of[MAIL_MARK_POOL].len == 0 && pr_mail_text_valid(pool))
         said->of[MAIL_MARK_POOL] = pr_arena_dup(arena, pool);

@@ -24,6 +24,7 @@
 #include "ingress/shell/checks/rates.h"
 #include "ingress/shell/deliverability/senders.h"
 #include "ingress/shell/http/unsubscribe.h"
+#include "ingress/shell/readers/outbox.h"
 #include "ingress/shell/smtp/connection_internal.h"
 #include "ingress/shell/worker_internal.h"
 
@@ -118,6 +119,7 @@ static void on_tick(uv_timer_t *t)
     ing_doors_tick(w);
     ing_injections_expire(w);
     ing_clicks_expire(w, false);
+    ing_outbox_tick(w->outbox, w->draining ? NULL : w->spool);
     publish(w);
     if (w->draining && !w->stopping)
         ing_drain_tick(w, PR_TICK_FAST_MS);
@@ -242,6 +244,7 @@ static void on_stop(struct pr_worker *thread, void *data)
     ing_connections_cut(w);
     ing_injections_cut(w);
     ing_clicks_expire(w, true);
+    ing_outbox_tick(w->outbox, NULL);
     maybe_stopped(w);
 }
 
@@ -313,6 +316,7 @@ int ing_worker_start(const struct shared *shared, struct policy *policy, uint32_
     struct worker *w = pr_new(struct worker);
     char name[16];
     w->shared = shared;
+    w->outbox = ing_outbox_new();
     w->index = index;
     w->released = maybe_stopped;
     w->policy = ing_policy_ref(policy);
@@ -328,6 +332,7 @@ int ing_worker_start(const struct shared *shared, struct policy *policy, uint32_
     int rc = pr_worker_start(&ops, w, name, &w->thread);
     if (rc != 0) {
         ing_policy_unref(w->policy);
+        ing_outbox_free(w->outbox);
         pr_free(w);
         return rc;
     }
@@ -361,6 +366,7 @@ void ing_worker_join(struct worker *w)
     pr_notes_free(w->notes);
     pr_customers_free(w->customers);
     ing_policy_unref(w->policy);
+    ing_outbox_free(w->outbox);
     pr_free(w);
 }
 

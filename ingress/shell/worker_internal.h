@@ -29,6 +29,7 @@ struct worker {
     struct pr_list starved;     /* struct connection.starved: these wait for memory */
     struct pr_list paced;       /* struct connection.paced: these wait for processor time */
     struct pr_list injections;  /* struct injection.link */
+    struct outbox *outbox;      /* any thread */
     struct pr_list clicks;      /* see unsubscribe.c */
     size_t n_connections, n_doors, n_injections;
     uint64_t next_session;

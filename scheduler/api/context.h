@@ -79,6 +79,7 @@ struct node {
     pthread_mutex_t rules_lock;
     struct consumers *_Atomic consumers; /* NULL until the shards run */
     struct webhooks *_Atomic webhooks;   /* likewise */
+    struct recorder *recorder;           /* likewise */
     struct indexer *indexer;             /* likewise */
     struct eraser *eraser;               /* likewise */
     struct suppressor *suppressor;       /* likewise */

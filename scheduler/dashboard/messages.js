@@ -12,7 +12,8 @@ const remote = e => e.remote ? ` (${e.remote})` : '';
 
 const FOUND_BY = ['domain', 'recipient', 'sender', 'message_id', 'campaign', 'tenant'];
 const LOGGED = { held: ['in', 'Held'], released: ['in', 'Released'], deleted: ['', 'Deleted'], bounced_later: ['bad', 'Bounced later'],
-  complained: ['bad', 'Complaint'], unsubscribed: ['late', 'Unsubscribed'], replied: ['', 'Automatic reply'] };
+  complained: ['bad', 'Complaint'], unsubscribed: ['late', 'Unsubscribed'], replied: ['', 'Automatic reply'],
+  opened: ['ok', 'Opened'], clicked: ['ok', 'Clicked'] };
 
 /* An event as colour, word and sentence. */
 function tell(e) {
@@ -35,6 +36,7 @@ function tell(e) {
     }[e.outcome] || ['late', 'Interrupted', `${whom(e)}: ${answer}${remote(e)}`]),
   };
   const [kind, word] = e.event === 'deleted' && e.cause ? ['', 'Suppressed'] : LOGGED[e.event] || ['', e.event];
+  if ('first' in e) return [e.machine ? '' : kind, word, [whom(e), e.url, e.machine && `by a machine (${e.machine})`].filter(Boolean).join(', ')];
   return (kinds[e.event] || (() => [kind, word, e.recipients ? `${whom(e)}${e.text || e.reason ? `: ${e.text || e.reason}` : ''}${remote(e)}` : '']))();
 }
 
@@ -56,7 +58,7 @@ function forgotten(logged, remembered) {
     || Math.abs(m.at_ms - e.at_ms) <= 1000 && (m.outcome && m.outcome === (e.event === 'deleted' ? e.cause ? 'suppressed' : 'deleted' : outcomes[e.event]) || acts[e.event]?.includes(m.act)));
   const same = new Map();
   for (const e of logged.filter(e => !known(e)).reverse()) {
-    const key = JSON.stringify([e.at_ms, e.event, e.reply, e.reason]), outcome = outcomes[e.event];
+    const key = JSON.stringify([e.at_ms, e.event, e.reply, e.reason, e.url, e.machine]), outcome = outcomes[e.event];
     if (!same.has(key)) same.set(key, { ...e, event: outcome ? 'reply' : e.event === 'accepted' ? 'received' : e.event, outcome, text: e.reply, client_address: e.client, recipients: [], recipient_count: 0 });
     same.get(key).recipients.push(e.recipient);
     same.get(key).recipient_count++;
@@ -125,7 +127,7 @@ const FATES = ['delivered', 'deleted', 'suppressed', 'expired', 'bounced', 'boun
 function fold(events) {
   const rows = new Map(), seen = new Set();
   for (const e of events) {
-    if (/^(refused|replied|unsubscribed|(un)?suppressed|(domain|guard|tenant)_.*)$/.test(e.event) || seen.has(`${e.id} ${e.place}`)) continue;
+    if (/^(refused|replied|opened|clicked|unsubscribed|(un)?suppressed|(domain|guard|tenant)_.*)$/.test(e.event) || seen.has(`${e.id} ${e.place}`)) continue;
     seen.add(`${e.id} ${e.place}`);
     if (!rows.has(e.id)) rows.set(e.id, { id: e.id, sender: e.sender, at_ms: e.received_ms, recipient_count: 0, rank: -1 });
     const fate = e.event === 'deleted' && e.cause ? 'suppressed' : e.event;

@@ -50,7 +50,10 @@ static int mask_heard(struct row *r, struct pr_slice in)
     sched_clear_field(NULL, "metadata", h.data.metadata);
     sched_clear_field(NULL, "tags", h.data.tags);
     bool of_list = h.kind == MAIL_EVENT_SUPPRESSED || h.kind == MAIL_EVENT_UNSUPPRESSED;
-    sched_clear_reply(of_list ? h.reason : h.diagnostic, h.code, h.enhanced);
+    if (pr_mail_event_is_read(h.kind))
+        sched_clear_field(NULL, "subject", h.diagnostic);
+    else
+        sched_clear_reply(of_list ? h.reason : h.diagnostic, h.code, h.enhanced);
     return 0;
 }
 

@@ -114,6 +114,16 @@ static void put_refused(const struct event *e, struct pr_buf *out)
             J_SLICE("reply", e->diagnostic), J_CLOSE_OBJECT);
 }
 
+static void put_read(const struct pr_replies *rules, uint32_t shard, const struct event *e, struct pr_buf *out)
+{
+    const struct pr_slice provider = sched_event_provider(rules, e);
+    pr_json(out, J_SLICE_IF("recipient", e->recipient), J_SLICE_IF("orcpt", e->orcpt));
+    put_message(shard, e, out);
+    pr_json(out, J_SLICE_IF("provider", provider), J_SLICE_IF("source", e->source), J_SLICE_IF("url", e->diagnostic),
+            J_IF((e->marks & MAIL_BY_MACHINE) != 0, J_STR("machine", (e->marks & MAIL_BY_PREFETCH) != 0 ? "prefetch" : "scanner")),
+            J_BOOL("first", (e->marks & MAIL_FIRST) != 0), J_CLOSE_OBJECT);
+}
+
 void sched_event_json(const struct pr_replies *rules, uint32_t shard, const struct event *e, struct pr_buf *out)
 {
     enum pr_failure failure = sched_event_failure(rules, e);
@@ -121,6 +131,10 @@ void sched_event_json(const struct pr_replies *rules, uint32_t shard, const stru
     put_time(out, "time", e->time_ms);
     if (e->kind == MAIL_EVENT_REFUSED) {
         put_refused(e, out);
+        return;
+    }
+    if (pr_mail_event_is_read(e->kind)) {
+        put_read(rules, shard, e, out);
         return;
     }
     if (e->kind >= MAIL_EVENT_GUARD_SLOWED && e->kind != MAIL_EVENT_DOMAIN_MOVED) {

@@ -38,6 +38,8 @@
 #include "scheduler/node/notifier.h"
 #include "scheduler/removal/remover.h"
 #include "scheduler/stats/statistics.h"
+#include "common/wire/version.h"
+#include "scheduler/events/tracking/recorder.h"
 #include "scheduler/events/webhooks/webhooks.h"
 #include "scheduler/journal/uploader.h"
 #include "scheduler/node/admin_certificate.h"
@@ -165,7 +167,7 @@ static void tend_jobs(struct node *n)
 {
     const bool keeps_domains = sched_replicas_leads(&n->replicas, 0) && !sched_stale_is_paused(&n->replicas, n->config);
     sched_verifier_tend(&n->verifier, NODE_FOR_DOMAINS(n), n->config, keeps_domains);
-    sched_statistics_tend(&n->statistics, sched_node_events(n), n->config);
+    sched_statistics_tend(&n->statistics, sched_node_events(n), n->config, sched_node_may_use(n, WIRE_LEVEL_0_7));
     sched_remover_tend(&n->remover, sched_node_events(n), sched_node_cluster, n->config);
     sched_node_tend_eraser(n);
     if (n->serving) { /* until then the identity belongs to the thread that joins */
@@ -174,6 +176,7 @@ static void tend_jobs(struct node *n)
                                                               sched_node_cluster, n->identity.cluster_id}, n->config);
     }
     sched_indexer_tend(&n->indexer, sched_node_events(n));
+    sched_recorder_tend(&n->recorder, sched_node_events(n));
     sched_events_retain(sched_node_events(n), n->config);
     sched_webhooks_tend(n->webhooks, n->config);
     sched_notifier_tend(n);
@@ -342,6 +345,7 @@ static void release(struct node *n)
     sched_remover_stop(n->remover);
     sched_statistics_stop(n->statistics);
     sched_eraser_stop(n->eraser);
+    sched_recorder_stop(n->recorder);
     sched_indexer_stop(n->indexer);
     sched_suppressor_stop(n->suppressor);
     sched_verifier_stop(n->verifier);

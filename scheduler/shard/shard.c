@@ -16,6 +16,7 @@
 #include "scheduler/shard/limits/shard_learned.h"
 #include "scheduler/shard/limits/shard_monthly.h"
 #include "scheduler/shard/reports/shard_take_back.h"
+#include "scheduler/shard/reports/inbox.h"
 #include "scheduler/shard/shard_batch.h"
 #include "scheduler/shard/shard_clock.h"
 #include "scheduler/shard/mail/shard_content.h"
@@ -297,6 +298,7 @@ static int open_store(struct shard *s, struct pr_buf *reterr)
         return rc;
     s->stage = pr_fsm_stage(s->fsm);
     s->event_index = pr_event_index_new(s->o.dir, s->stage);
+    s->inbox = sched_inbox_new();
     s->queue_index = pr_queue_index_new(s->stage);
     pr_fsm_set_spill(s->fsm, (size_t)s->shares.stage_bytes, FSM_SPILL_ROWS);
     return 0;
@@ -307,6 +309,7 @@ static void shard_free(struct shard *s)
     sched_free(s->sched);
     sched_history_free(s->history);
     pr_event_index_free(s->event_index);
+    sched_inbox_free(s->inbox);
     pr_queue_index_free(s->queue_index);
     pr_fsm_free(s->fsm);
     kv_close(s->kv);

@@ -1,4 +1,5 @@
 #include "scheduler/shard/shard_internal.h"
+#include "scheduler/shard/reports/inbox.h"
 
 #include "scheduler/shard/shard_damage.h"
 
@@ -92,6 +93,8 @@ bool sched_shard_is_damaged(const struct shard *s) { return atomic_load(&s->kv->
 bool sched_shard_is_lost(const struct shard *s) { return atomic_load(&s->kv->health) == KV_LOST; }
 
 struct stage *sched_shard_stage(struct shard *s) { return s->stage; }
+
+struct inbox *sched_shard_inbox(struct shard *s) { return s->inbox; }
 
 struct event_index *sched_shard_event_index(struct shard *s) { return s->event_index; }
 

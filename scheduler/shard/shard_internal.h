@@ -25,6 +25,7 @@ struct shard {
     struct fsm *fsm;
     struct stage *stage; /* owned by fsm; for readers on other threads */
     struct event_index *event_index;
+    struct inbox *inbox;
     struct queue_index *queue_index;
     struct raft_host *raft;
     struct sched *sched;

@@ -3,10 +3,12 @@
 #include "common/base/alloc.h"
 #include "common/delivery/replies/pattern.h"
 #include "common/delivery/replies/provider.h"
+#include "common/mail/mentions.h"
 #include "common/mail/suppression.h"
 #include "scheduler/events/event_json.h"
 #include "scheduler/events/event_traits.h"
 #include "scheduler/events/follower.h"
+#include "scheduler/events/tracking/reader_log.h"
 #include "scheduler/shard/tenure.h"
 #include "scheduler/stats/core/catalog.h"
 #include "scheduler/stats/core/tally.h"
@@ -26,7 +28,7 @@ struct counting {
     unsigned reports;
     struct stats_tally tally;
     struct tenure_cache tenures;
-    struct pr_buf pattern, domain, campaign, tenant;
+    struct pr_buf pattern, domain, campaign, tenant, tags;
 };
 
 static bool was_suppressed(const struct event *e) { return pr_mail_cause_of_text(e->reason) != MAIL_CAUSE_NR; }
@@ -37,10 +39,15 @@ static enum stats_figure figure_of(const struct event *e)
     static const struct {
         enum mail_event kind;
         enum stats_figure figure;
-    } figures[] = {{MAIL_EVENT_ACCEPTED, STATS_ACCEPTED},           {MAIL_EVENT_DELIVERED, STATS_DELIVERED},
-                   {MAIL_EVENT_DEFERRED, STATS_DEFERRED},           {MAIL_EVENT_BOUNCED, STATS_BOUNCED},
-                   {MAIL_EVENT_BOUNCED_LATER, STATS_BOUNCED_LATER}, {MAIL_EVENT_EXPIRED, STATS_EXPIRED},
-                   {MAIL_EVENT_UNSUBSCRIBED, STATS_UNSUBSCRIBED}};
+    } figures[] = {{MAIL_EVENT_ACCEPTED, STATS_ACCEPTED},
+                   {MAIL_EVENT_DELIVERED, STATS_DELIVERED},
+                   {MAIL_EVENT_DEFERRED, STATS_DEFERRED},
+                   {MAIL_EVENT_BOUNCED, STATS_BOUNCED},
+                   {MAIL_EVENT_BOUNCED_LATER, STATS_BOUNCED_LATER},
+                   {MAIL_EVENT_EXPIRED, STATS_EXPIRED},
+                   {MAIL_EVENT_UNSUBSCRIBED, STATS_UNSUBSCRIBED},
+                   {MAIL_EVENT_OPENED, STATS_OPENED},
+                   {MAIL_EVENT_CLICKED, STATS_CLICKED}};
     for (size_t i = 0; i < PR_ARRAY_LEN(figures); i++)
         if (figures[i].kind == e->kind)
             return figures[i].figure;
@@ -116,12 +123,39 @@ void sched_stats_counter_fini(struct stats_counter *c)
     pr_buf_fini(&c->cells);
 }
 
+/* The statistics outlast an erasure. */
+static struct pr_slice tags_of(struct counting *k, const struct event *e)
+{
+    pr_buf_clear(&k->tags);
+    if (k->c->counts_tags)
+        pr_buf_add(&k->tags, e->envelope->data.tags);
+    if (pr_slice_find(pr_buf_slice(&k->tags), '@') != SIZE_MAX)
+        pr_mail_mask_text(pr_buf_slice(&k->tags), e->recipient);
+    return pr_buf_slice(&k->tags);
+}
+
+static void count_read(struct counting *k, const struct event *e, struct stats_outcome *o)
+{
+    const bool is_click = e->kind == MAIL_EVENT_CLICKED;
+    uint64_t *people = &o->counts[is_click ? STATS_CLICKED : STATS_OPENED];
+    uint64_t *all = is_click ? &o->clicked_with_machines : &o->opened_with_machines;
+    *people = (e->marks & MAIL_FIRST) != 0;
+    *all = (e->marks & MAIL_FIRST_OF_ALL) != 0;
+    if (*people + *all > 0)
+        sched_stats_tally_outcome(&k->tally, o);
+    *people = (e->marks & MAIL_FIRST_ON_LINK) != 0;
+    *all = (e->marks & MAIL_FIRST_ON_LINK_OF_ALL) != 0;
+    if (is_click && *people + *all > 0)
+        sched_stats_tally_link(&k->tally, o, sched_link_name(e->diagnostic));
+}
+
 /* first_s: it is counted no earlier. former: its tenant has been renamed, so its acceptance is under another name. */
 static enum log_verdict count(struct counting *k, const struct shard_log *log, const struct event *e, uint64_t first_s,
                               bool former)
 {
     enum stats_figure figure = figure_of(e);
-    if (figure == STATS_COUNTS || !sched_event_counts(e))
+    if (figure == STATS_COUNTS || !sched_event_counts(e) ||
+        (pr_mail_event_is_read(e->kind) && (e->marks & ~MAIL_BY_MACHINE) == 0))
         return LOG_NEXT;
     struct reported mail = {.time_ms = e->time_ms};
     if (e->kind >= MAIL_EVENT_BOUNCED_LATER) {
@@ -138,9 +172,13 @@ static enum log_verdict count(struct counting *k, const struct shard_log *log, c
         sched_event_pattern(e, &k->pattern);
     o.pattern = pr_buf_slice(&k->pattern);
     o.names.of[STATS_CAMPAIGN] = sched_event_campaign(e, &k->campaign);
+    o.tags = tags_of(k, e);
     o.counts[STATS_ACCEPTED] = sched_event_counts_as_accepted(e);
     o.counts[figure] = !mail.before;
-    sched_stats_tally_outcome(&k->tally, &o);
+    if (pr_mail_event_is_read(e->kind))
+        count_read(k, e, &o);
+    else
+        sched_stats_tally_outcome(&k->tally, &o);
     if (pr_mail_event_is_final(e->kind) && !former)
         move_accepted(k, log, e, &o.names, first_s);
     if ((STATS_ATTEMPTS >> figure & 1) != 0 && o.names.of[STATS_PROVIDER].len > 0)
@@ -178,6 +216,7 @@ static struct pr_slice finish(struct counting *k, struct pr_buf *out)
     pr_buf_fini(&k->domain);
     pr_buf_fini(&k->campaign);
     pr_buf_fini(&k->tenant);
+    pr_buf_fini(&k->tags);
     return pr_buf_slice(out);
 }
 

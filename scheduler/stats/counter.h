@@ -10,6 +10,7 @@
 struct stats_counter {
     struct replicas *shards;
     const struct pr_replies *rules;
+    bool counts_tags;         /* every member can read such cells */
     struct pr_buf cells;      /* the command borrows them until the next call */
     struct usage_count usage; /* the caller initialises it for each count of events */
     struct pr_map outages;    /* by provider: the failures to connect since its last other result */

@@ -10,7 +10,7 @@
 
 enum { OF_TENANTS = 1U << STATS_TENANT | 1U << STATS_CAMPAIGN | 1U << STATS_DOMAIN };
 /* A tenant can make any number of these names. */
-enum { UNBOUNDED = 1U << STATS_CAMPAIGN | 1U << STATS_DOMAIN | 1U << STATS_REFUSAL };
+enum { UNBOUNDED = 1U << STATS_CAMPAIGN | 1U << STATS_DOMAIN | 1U << STATS_REFUSAL | 1U << STATS_TEXT };
 
 const unsigned sched_stats_percents[STATS_PERCENTILES] = {50, 95, 99};
 
@@ -229,7 +229,8 @@ static void finish(struct run *r)
     for (size_t i = 0; i < result->n_rows; i++) {
         struct row *row = pr_container_of(result->rows[i], struct row, shown);
         const struct stats_point total = sched_stats_point_of(&row->shown.total);
-        bool empty = r->q->grouped != 0;
+        const uint64_t *of = row->shown.total.of;
+        bool empty = r->q->grouped != 0 && of[STATS_OPENED_WITH_MACHINES] + of[STATS_CLICKED_WITH_MACHINES] == 0;
         for (unsigned k = 0; k < STATS_COUNTS; k++) {
             row->weight += (r->sort >> k & 1) * total.counts[k];
             empty = empty && total.counts[k] == 0;

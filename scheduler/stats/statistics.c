@@ -31,6 +31,7 @@ enum {
 struct statistics {
     struct event_node node;
     struct follower follower;
+    _Atomic bool counts_tags;
 
     /* Of the thread. */
     struct stats_counter counter;
@@ -191,6 +192,7 @@ static uint64_t work(void *data)
     if (!x->follower.config->statistics.enabled || !sched_replicas_has(shards, 0) || sched_shard_is_lost(shards->of[0]))
         return PAUSE_MS;
     x->counter.shards = shards;
+    x->counter.counts_tags = x->counts_tags;
     x->counter.rules = x->follower.rules;
     if (x->has_backlog ||
         pr_mono_since(now, x->counted) >= PR_MAX(PAUSE_MS / 2, (uint64_t)shards->end * PAUSE_PER_SHARD_MS))
@@ -201,7 +203,7 @@ static uint64_t work(void *data)
     return merged || x->has_backlog ? BUSY_PAUSE_MS : PAUSE_MS;
 }
 
-void sched_statistics_tend(struct statistics **x, struct event_node node, struct pr_config *config)
+void sched_statistics_tend(struct statistics **x, struct event_node node, struct pr_config *config, bool counts_tags)
 {
     static const struct follower_ops ops = {.thread_name = "statistics", .needs_rules = true, .read = work};
     if (node.shards->homes == 0)
@@ -211,6 +213,7 @@ void sched_statistics_tend(struct statistics **x, struct event_node node, struct
         (*x)->node = node;
         sched_follower_init(&(*x)->follower, &ops, *x, node.shards);
     }
+    (*x)->counts_tags = counts_tags;
     if (!sched_follower_tend(&(*x)->follower, config, config->statistics.enabled))
         pr_problem(node.log, PR_PROBLEM_STATISTICS_BEHIND, PR_SLICE_LIT("statistics"), PROBLEM_MS,
                    "Nothing is counted, because no thread can be started. Raise the limit on tasks.");

@@ -9,7 +9,7 @@
 struct statistics;
 /* Call it once a second: it starts the thread when it is first needed. Borrows the node until the stop, which comes
  * before that of the shards. */
-void sched_statistics_tend(struct statistics **x, struct event_node node, struct pr_config *config);
+void sched_statistics_tend(struct statistics **x, struct event_node node, struct pr_config *config, bool counts_tags);
 /* NULL is a no-op. */
 void sched_statistics_stop(struct statistics *x);
 

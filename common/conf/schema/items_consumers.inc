@@ -14,7 +14,7 @@
      .choices = "accepted|deferred|delivered|bounced|expired|held|released|deleted|bounced_later|complained|unsubscribed|replied|suppressed|unsuppressed|"
                 "domain_verified|domain_broken|domain_repaired|domain_key_pending|domain_key_rotated|domain_key_removed|"
                 "guard_slowed|guard_suspended|guard_lifted|tenant_suspended|tenant_resumed|tenant_deleted|domain_moved|"
-                "refused|limit_near|limit_reached",
+                "refused|limit_near|limit_reached|opened|clicked",
      .help = "Only events of these kinds."},
     {.path = "events.consumers[].start", .type = CONF_ENUM, CONSUMER(start), .def = "oldest", .choices = "oldest|now",
      .help = "Where a new consumer starts: at the oldest event of the log, or at its end."},

@@ -1,6 +1,7 @@
 #include "common/delivery/feedback/relay_mark.h"
 
 #include "common/base/hex.h"
+#include "common/base/json.h"
 #include "common/base/map.h"
 #include "common/mail/suppression.h"
 
@@ -15,18 +16,35 @@ static uint32_t hash_of(struct pr_slice address)
     return hash;
 }
 
+#define SWITCHED_OFF(filter) J_OBJECT(filter, J_OBJECT("settings", J_UINT("enable", 0)))
+
+/* The relay must not wrap links that are ours already. */
+static void put_fields(enum relay_service service, struct pr_slice token, bool is_tracked, struct pr_buf *out)
+{
+    struct pr_buf json = {0};
+    if (service == RELAY_SENDGRID) {
+        pr_json(&json, J_OPEN_OBJECT(NULL), J_OBJECT("unique_args", J_SLICE(RELAY_MARK, token)));
+        if (is_tracked)
+            pr_json(&json, J_OBJECT("filters", SWITCHED_OFF("clicktrack"), SWITCHED_OFF("opentrack")));
+        pr_json(&json, J_CLOSE_OBJECT);
+        pr_buf_printf(out, "X-SMTPAPI: %s\r\n", pr_buf_cstr(&json));
+    } else {
+        pr_json(&json, J_OBJECT(NULL, J_SLICE(RELAY_MARK, token)));
+        pr_buf_printf(out, "X-Mailgun-Variables: %s\r\n%s", pr_buf_cstr(&json),
+                      is_tracked ? "X-Mailgun-Track: no\r\n" : "");
+    }
+    pr_buf_fini(&json);
+}
+
 void pr_relay_mark_field(const struct feedback_keys *keys, enum relay_service service, struct unsubscribe_wish message,
-                         const struct mail_group *group, struct pr_buf *out)
+                         const struct mail_group *group, bool is_tracked, struct pr_buf *out)
 {
     struct pr_buf hashes = {0}, token = {0};
     for (size_t i = 0; i < group->n_rcpts; i++)
         pr_buf_le32(&hashes, hash_of(group->rcpts[i].address));
     message.address = pr_buf_slice(&hashes);
     if (pr_relay_token(keys, &message, &token))
-        pr_buf_printf(out,
-                      service == RELAY_SENDGRID ? "X-SMTPAPI: {\"unique_args\": {\"" RELAY_MARK "\": \"%s\"}}\r\n"
-                                                : "X-Mailgun-Variables: {\"" RELAY_MARK "\": \"%s\"}\r\n",
-                      pr_buf_cstr(&token));
+        put_fields(service, pr_buf_slice(&token), is_tracked, out);
     pr_buf_fini(&hashes);
     pr_buf_fini(&token);
 }

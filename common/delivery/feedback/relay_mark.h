@@ -13,7 +13,7 @@ enum relay_service { RELAY_SENDGRID, RELAY_MAILGUN };
 
 /* Appends the service's header field, or nothing if no token can be made. */
 void pr_relay_mark_field(const struct feedback_keys *keys, enum relay_service service, struct unsubscribe_wish message,
-                         const struct mail_group *group, struct pr_buf *out);
+                         const struct mail_group *group, bool is_tracked, struct pr_buf *out);
 /* False: the mark is not ours, or not for this address. *ret borrows from room and address. */
 PR_MUST_USE bool pr_relay_mark_read(const struct feedback_keys *keys, struct pr_slice mark, struct pr_slice address,
                                     struct pr_buf *room, struct unsubscribe_wish *ret, uint32_t *ret_index);

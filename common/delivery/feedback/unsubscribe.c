@@ -30,35 +30,6 @@ static bool run_cipher(struct pr_slice secret, const char *use, bool encrypt, st
     return ok;
 }
 
-/* ---- base64url without padding (RFC 4648 5) ---- */
-
-static void encode(struct pr_slice raw, struct pr_buf *out)
-{
-    size_t from = out->len;
-    pr_mail_base64_encode(raw, out);
-    while (out->ptr[out->len - 1] == '=')
-        out->len--;
-    for (size_t i = from; i < out->len; i++)
-        out->ptr[i] = out->ptr[i] == '+' ? '-' : out->ptr[i] == '/' ? '_' : out->ptr[i];
-}
-
-static bool decode(struct pr_slice token, struct pr_buf *out)
-{
-    char text[UNSUBSCRIBE_TOKEN_MAX];
-    size_t n = 0;
-    if (token.len > sizeof text)
-        return false;
-    for (; n < token.len; n++) {
-        char c = token.ptr[n];
-        if (!pr_is_alnum(c) && c != '-' && c != '_')
-            return false;
-        text[n] = c == '-' ? '+' : c == '_' ? '/' : c;
-    }
-    for (; n % 4 != 0; n++)
-        text[n] = '=';
-    return n > 0 && pr_mail_base64_decode(pr_slice(text, n), out) == 0;
-}
-
 /* ---- tokens ---- */
 
 static bool make_token(const struct feedback_keys *keys, const char *use, const struct unsubscribe_wish *w,
@@ -83,7 +54,7 @@ static bool make_token(const struct feedback_keys *keys, const char *use, const 
     bool ok = keys->n > 0 && w->shard <= UINT8_MAX && plain.len <= PLAIN_MAX &&
               run_cipher(keys->secrets[0], use, true, pr_buf_slice(&plain), raw, raw + TAG_LEN);
     if (ok)
-        encode(pr_slice(raw, TAG_LEN + plain.len), out);
+        pr_base64url_encode(pr_slice(raw, TAG_LEN + plain.len), out);
     pr_buf_fini(&plain);
     return ok;
 }
@@ -138,7 +109,7 @@ static bool read_token(const struct feedback_keys *keys, const char *use, struct
     struct pr_buf raw = {0};
     bool ok = false;
     pr_buf_clear(room);
-    if (decode(token, &raw) && raw.len >= TAG_LEN + PLAIN_MIN) {
+    if (token.len <= UNSUBSCRIBE_TOKEN_MAX && pr_base64url_decode(token, &raw) && raw.len >= TAG_LEN + PLAIN_MIN) {
         struct pr_slice secret_text = pr_slice_from(pr_buf_slice(&raw), TAG_LEN);
         uint8_t *plain = (uint8_t *)pr_buf_reserve(room, secret_text.len);
         for (size_t i = 0; i < keys->n && !ok; i++)

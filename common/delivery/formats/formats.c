@@ -20,6 +20,8 @@ enum fate {
     COMPLAINED,
     UNSUBSCRIBED,
     RETURNED,
+    OPENED,
+    CLICKED,
     FATE_NR
 };
 
@@ -36,11 +38,15 @@ static struct pr_slice text(const json_t *event, const char *key) { return pr_sl
 
 static enum fate fate_of(const struct facts *f)
 {
-    static const enum fate fates[MAIL_EVENT_NR + 1] = {
-        [MAIL_EVENT_ACCEPTED] = ACCEPTED,        [MAIL_EVENT_DEFERRED] = DEFERRED,
-        [MAIL_EVENT_DELIVERED] = DELIVERED,      [MAIL_EVENT_EXPIRED] = FAILED,
-        [MAIL_EVENT_DELETED] = SUPPRESSED,       [MAIL_EVENT_COMPLAINED] = COMPLAINED,
-        [MAIL_EVENT_UNSUBSCRIBED] = UNSUBSCRIBED};
+    static const enum fate fates[MAIL_EVENT_NR + 1] = {[MAIL_EVENT_ACCEPTED] = ACCEPTED,
+                                                       [MAIL_EVENT_DEFERRED] = DEFERRED,
+                                                       [MAIL_EVENT_DELIVERED] = DELIVERED,
+                                                       [MAIL_EVENT_EXPIRED] = FAILED,
+                                                       [MAIL_EVENT_DELETED] = SUPPRESSED,
+                                                       [MAIL_EVENT_COMPLAINED] = COMPLAINED,
+                                                       [MAIL_EVENT_UNSUBSCRIBED] = UNSUBSCRIBED,
+                                                       [MAIL_EVENT_OPENED] = OPENED,
+                                                       [MAIL_EVENT_CLICKED] = CLICKED};
     struct pr_slice reason = text(f->event, "reason");
     const json_t *sender = json_object_get(f->event, "sender");
     bool filtered = json_object_get(f->event, "filter") != NULL; /* it has these events again when it is back */
@@ -87,12 +93,20 @@ static json_t *copy_or(const json_t *event, const char *key, json_t *empty)
 
 /* ---- Mailgun ---- */
 
+static void add_client(const struct facts *f, json_t *o)
+{
+    const struct pr_slice machine = text(f->event, "machine");
+    const char *bot = pr_slice_eq_str(machine, "prefetch") ? "apple" : machine.len > 0 ? "generic" : "";
+    pr_tree_put(o, "client-info", json_pack("{s:s}", "bot", bot));
+    if (f->fate == CLICKED)
+        pr_tree_put(o, "url", json_string(pr_tree_text(f->event, "url")));
+}
+
 static json_t *mailgun(const struct facts *f)
 {
-    static const char *const names[FATE_NR] = {[ACCEPTED] = "accepted",
-                                               [DELIVERED] = "delivered",
-                                               [COMPLAINED] = "complained",
-                                               [UNSUBSCRIBED] = "unsubscribed"};
+    static const char *const names[FATE_NR] = {
+        [ACCEPTED] = "accepted",         [DELIVERED] = "delivered", [COMPLAINED] = "complained",
+        [UNSUBSCRIBED] = "unsubscribed", [OPENED] = "opened",       [CLICKED] = "clicked"};
     static const struct {
         int code;
         const char *reason;
@@ -119,6 +133,8 @@ static json_t *mailgun(const struct facts *f)
                                 : f->failure == PR_FAILURE_BLOCKED ? "espblock"
                                                                    : "generic"));
     }
+    if (f->fate == OPENED || f->fate == CLICKED)
+        add_client(f, o);
     struct pr_slice list = text(e, "list");
     if (pr_slice_starts(list, PR_SLICE_LIT(MAIL_TAG_LIST)))
         pr_tree_put(o, "tag", json_string(list.ptr + strlen(MAIL_TAG_LIST)));
@@ -163,7 +179,9 @@ static json_t *sendgrid(const struct facts *f)
                                                [SUPPRESSED] = "dropped",
                                                [COMPLAINED] = "spamreport",
                                                [UNSUBSCRIBED] = "unsubscribe",
-                                               [RETURNED] = "group_resubscribe"};
+                                               [RETURNED] = "group_resubscribe",
+                                               [OPENED] = "open",
+                                               [CLICKED] = "click"};
     static const char *const listed[MAIL_CAUSE_NR] = {[MAIL_CAUSE_BOUNCE] = "Bounced Address",
                                                       [MAIL_CAUSE_COMPLAINT] = "Spam Reporting Address",
                                                       [MAIL_CAUSE_UNSUBSCRIBE] = "Unsubscribed Address",
@@ -192,6 +210,11 @@ static json_t *sendgrid(const struct facts *f)
         pr_tree_put(o, "reason", json_string(listed[f->cause]));
     if (f->fate == DELIVERED || f->fate == DEFERRED)
         pr_tree_put(o, "response", json_string(pr_tree_text(e, "reply")));
+    if (f->fate == OPENED || f->fate == CLICKED)
+        pr_tree_put(o, f->fate == OPENED ? "sg_machine_open" : "sg_machine_click",
+                    json_boolean(text(e, "machine").len > 0));
+    if (f->fate == CLICKED)
+        pr_tree_put(o, "url", json_string(pr_tree_text(e, "url")));
     if (f->fate == DEFERRED)
         pr_tree_put(o, "attempt", json_sprintf("%lld", pr_tree_number(e, "attempt")));
     return o;

@@ -42,6 +42,7 @@ static void read_type(struct mail_entity *e, struct pr_slice s)
     struct pr_slice type = without_comment(pr_mail_lex_parameter(&s));
     e->has_type = true;
     e->kind = MAIL_ENTITY_LEAF;
+    e->html = pr_slice_ieq_str(type, "text/html");
     e->other |= !pr_slice_istarts(type, PR_SLICE_LIT("text/"));
     if (pr_slice_istarts(type, PR_SLICE_LIT("multipart/"))) {
         find_boundary(e, s);

@@ -31,6 +31,7 @@ struct mail_entity {
     bool has_version, has_type, has_encoding;
     bool unknown_encoding; /* it counts as MAIL_ENTITY_8BIT */
     bool other;  /* it is attached, or its type is not text */
+    bool html;
     bool digest; /* its parts are messages unless they state another type */
     bool sealed; /* signed or encrypted: its parts must not change */
     struct pr_buf boundary;

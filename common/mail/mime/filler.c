@@ -2,6 +2,7 @@
  * prefix of it, so nothing has to be kept. */
 #include "common/mail/mime/filler.h"
 
+#include "common/base/alloc.h"
 #include "common/base/assert.h"
 #include "common/base/base64.h"
 #include "common/base/hex.h"
@@ -29,9 +30,11 @@ void pr_mail_filler_add(struct mail_filler *f, struct pr_slice placeholder, stru
     }
 }
 
-void pr_mail_filler_begin(struct mail_filler *f, enum mail_entity_encoding from, struct mail_recoder *to)
+void pr_mail_filler_begin(struct mail_filler *f, const struct mail_entity *part, struct mail_recoder *to)
 {
-    f->from = from;
+    const enum mail_entity_encoding from = f->from = part->encoding;
+    f->collects = f->tracker != NULL && part->html && to != NULL;
+    pr_buf_clear(&f->html);
     f->to = to;
     if (to != NULL)
         to->decoded = from == MAIL_ENTITY_QP;
@@ -39,6 +42,12 @@ void pr_mail_filler_begin(struct mail_filler *f, enum mail_entity_encoding from,
         f->fillings[i].matched = 0;
     f->n_held = 0;
     f->bits = f->n_bits = 0;
+}
+
+void pr_mail_filler_fini(struct mail_filler *f)
+{
+    pr_buf_fini(&f->html);
+    pr_buf_fini(&f->own_unsubscribe);
 }
 
 /* ---- decoded octets ---- */
@@ -84,7 +93,70 @@ static void search_from(struct mail_filler *f, size_t i, struct pr_slice text, s
 }
 // NOLINTEND(misc-no-recursion)
 
-static void search(struct mail_filler *f, struct pr_slice text, struct pr_buf *out) { search_from(f, 0, text, out); }
+static void give_up_all(struct mail_filler *f, struct pr_buf *out)
+{
+    for (size_t i = 0; i < f->n; i++)
+        give_up(f, i, 0, out);
+}
+
+/* ---- tracked HTML ---- */
+
+static bool says_unsubscribe(struct pr_slice target)
+{
+    const struct pr_slice word = PR_SLICE_LIT("unsubscribe");
+    for (size_t i = 0; i + word.len <= target.len; i++)
+        if (pr_lower(target.ptr[i]) == word.ptr[0] && pr_slice_istarts(pr_slice_from(target, i), word))
+            return true;
+    return false;
+}
+
+static void track_link(void *data, struct pr_slice target, struct pr_buf *out)
+{
+    const struct mail_filler *f = data;
+    const struct pr_slice field = pr_buf_slice(&f->own_unsubscribe);
+    const size_t at = pr_slice_find_slice(field, target);
+    bool stays = says_unsubscribe(target) ||
+                 (at != SIZE_MAX && pr_slice_starts(pr_slice_from(field, at + target.len), PR_SLICE_LIT(">")));
+    for (size_t i = 0; i < f->n; i++)
+        stays = stays || pr_slice_find_slice(target, f->fillings[i].placeholder) != SIZE_MAX;
+    if (!stays)
+        f->tracker->link(f->tracker->data, target, out);
+}
+
+static void pass_lines(struct mail_filler *f, struct pr_slice text, struct pr_buf *out)
+{
+    const struct pr_slice crlf = PR_SLICE_LIT("\r\n");
+    f->collects = false;
+    for (size_t at; f->from != MAIL_ENTITY_BASE64 && (at = pr_slice_find_slice(text, crlf)) != SIZE_MAX;) {
+        search_from(f, 0, pr_slice_head(text, at), out);
+        give_up_all(f, out);
+        pr_mail_recode_line_end(f->to, crlf, out);
+        text = pr_slice_from(text, at + crlf.len);
+    }
+    search_from(f, 0, text, out);
+}
+
+static void pass_tracked(struct mail_filler *f, struct pr_buf *out)
+{
+    const struct mail_tracker tracker = {f->tracker->link == NULL ? NULL : track_link, f, f->tracker->picture};
+    struct pr_buf tracked = {0};
+    pr_mail_html_track(pr_buf_slice(&f->html), &tracker, &tracked);
+    pass_lines(f, pr_buf_slice(&tracked), out);
+    pr_buf_fini(&tracked);
+}
+
+static void search(struct mail_filler *f, struct pr_slice text, struct pr_buf *out)
+{
+    if (f->collects) {
+        const struct pr_slice fits =
+            pr_slice_head(text, MAIL_TRACKED_MAX - PR_MIN(f->html.len, (size_t)MAIL_TRACKED_MAX));
+        pr_buf_add(&f->html, fits);
+        text = pr_slice_from(text, fits.len);
+        if (text.len > 0)
+            pass_lines(f, pr_buf_slice(&f->html), out);
+    }
+    search_from(f, 0, text, out);
+}
 
 /* ---- quoted-printable (RFC 2045 6.7) ---- */
 
@@ -172,7 +244,14 @@ void pr_mail_filler_line_end(struct mail_filler *f, struct pr_slice end, struct 
         f->n_held = 0;
         return;
     }
-    pr_mail_filler_finish(f, out);
+    release(f, out);
+    if (f->collects) {
+        pr_buf_str(&f->html, "\r\n");
+        if (f->html.len > MAIL_TRACKED_MAX)
+            pass_lines(f, pr_buf_slice(&f->html), out);
+        return;
+    }
+    give_up_all(f, out);
     if (f->to != NULL)
         pr_mail_recode_line_end(f->to, end, out);
 }
@@ -182,6 +261,7 @@ void pr_mail_filler_finish(struct mail_filler *f, struct pr_buf *out)
     if (holds_soft_break(f))
         f->n_held = 0;
     release(f, out);
-    for (size_t i = 0; i < f->n; i++)
-        give_up(f, i, 0, out);
+    if (f->collects)
+        pass_tracked(f, out);
+    give_up_all(f, out);
 }

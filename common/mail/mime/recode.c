@@ -44,12 +44,27 @@ static void release_blank(struct mail_recoder *r, bool plain, struct pr_buf *out
     r->n_held = 0;
 }
 
+/* The octets at the start that go into the present line as they are. */
+static size_t plain_run(const struct mail_recoder *r, struct pr_slice text)
+{
+    size_t n = 0;
+    text = pr_slice_head(text, r->column == 0 || r->column >= LINE ? 0 : LINE - 1 - r->column);
+    while (n < text.len && text.ptr[n] >= ' ' && text.ptr[n] <= '~' && text.ptr[n] != '=')
+        n++;
+    return n - (n > 0 && text.ptr[n - 1] == ' ');
+}
+
 static void qp_text(struct mail_recoder *r, struct pr_slice text, struct pr_buf *out)
 {
     for (size_t i = 0; i < text.len; i++) {
         char c = text.ptr[i];
         release_blank(r, true, out);
-        if (c == ' ' || c == '\t')
+        size_t run = plain_run(r, pr_slice_from(text, i));
+        if (run > 0) {
+            pr_buf_add(out, pr_slice(text.ptr + i, run));
+            r->column += run;
+            i += run - 1;
+        } else if (c == ' ' || c == '\t')
             r->held[r->n_held++] = c;
         else
             recode_put(r, c, c > ' ' && c <= '~' && c != '=', out);

@@ -141,7 +141,7 @@ static enum mail_recode choose(const struct mail_transcoder *t)
 /* The first pass has read the whole body: notes in the plan what it needs. */
 static void note_body(struct mail_transcoder *t)
 {
-    bool fills = t->filling && t->filler->filled > t->filled_before;
+    bool fills = t->filling && (t->filler->filled > t->filled_before || (t->filler->tracker != NULL && t->entity.html));
     enum mail_recode recode = !fills ? choose(t) : t->entity.encoding == MAIL_ENTITY_BASE64 ? MAIL_RECODE_BASE64 : MAIL_RECODE_QP;
     const struct findings *f = &t->found;
     t->changes |= recode != MAIL_RECODE_NOTHING;
@@ -193,7 +193,7 @@ static void begin_body(struct mail_transcoder *t, enum mail_recode recode)
     t->filling = is_to_fill(t);
     if (t->filling) {
         t->filled_before = t->filler->filled;
-        pr_mail_filler_begin(t->filler, t->entity.encoding, t->writing ? &t->recoder : NULL);
+        pr_mail_filler_begin(t->filler, &t->entity, t->writing ? &t->recoder : NULL);
     }
 }
 
@@ -358,6 +358,8 @@ static void end_field(struct mail_transcoder *t)
         return;
     pr_mail_entity_field(&t->entity, field);
     if (!t->writing) {
+        if (t->filler != NULL && t->part == 0 && t->filler->own_unsubscribe.len == 0 && pr_slice_ieq_str(name, "List-Unsubscribe"))
+            pr_buf_add(&t->filler->own_unsubscribe, value);
         if (pr_mail_field_needs_mending(field, mending(t))) {
             t->changes = true;
             t->loses_address |= !pr_mail_field_mend(field, mending(t), &unused) && t->part == 0;
@@ -542,6 +544,8 @@ void pr_mail_transcoder_free(struct mail_transcoder *t)
     pr_mail_boundaries_fini(&t->around);
     pr_buf_fini(&t->field);
     pr_buf_fini(&t->line);
+    if (t->filler != NULL)
+        pr_mail_filler_fini(t->filler);
     pr_free(t->filler);
     pr_free(t);
 }
@@ -552,6 +556,14 @@ void pr_mail_transcoder_fill(struct mail_transcoder *t, struct pr_slice placehol
     if (t->filler == NULL)
         t->filler = pr_new(struct mail_filler);
     pr_mail_filler_add(t->filler, placeholder, value);
+}
+
+void pr_mail_transcoder_track(struct mail_transcoder *t, const struct mail_tracker *tracker)
+{
+    pr_assert(!t->writing);
+    if (t->filler == NULL)
+        t->filler = pr_new(struct mail_filler);
+    t->filler->tracker = tracker;
 }
 
 void pr_mail_transcoder_look(struct mail_transcoder *t, struct pr_slice in)

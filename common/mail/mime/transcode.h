@@ -33,6 +33,9 @@ void pr_mail_transcoder_free(struct mail_transcoder *t);
 /* Call before the first pass, for each placeholder: the value replaces the placeholder (filler.h) in all text that is not attached, signed or
  * encrypted. Borrows both. */
 void pr_mail_transcoder_fill(struct mail_transcoder *t, struct pr_slice placeholder, struct pr_slice value);
+/* Likewise, for the links of such HTML. */
+struct mail_tracker;
+void pr_mail_transcoder_track(struct mail_transcoder *t, const struct mail_tracker *tracker);
 
 /* The first pass. */
 void pr_mail_transcoder_look(struct mail_transcoder *t, struct pr_slice in);

@@ -24,6 +24,11 @@ struct pr_slice dlv_link_host(const char *url)
     return pr_slice(name, strcspn(name, name[-1] == '[' ? "]" : ":/"));
 }
 
+static const char *url_of(const struct dlv_link_visit *v)
+{
+    return v->url != NULL ? v->url : v->config->feedback.unsubscribe.url;
+}
+
 /* Each warning means that nothing is known. */
 static void find(const struct dlv_link_visit *v, enum sender_verdict verdict, const char *advice, const char *text)
 {
@@ -46,7 +51,7 @@ static void open_link(const struct dlv_link_visit *v, const struct pr_libcurl *l
     struct pr_arena arena = {0};
     struct pr_buf page = {0};
     const char *address = pr_ip_text(at, text);
-    const char *where = pr_arena_printf(&arena, "%s at %s", v->config->feedback.unsubscribe.url, address);
+    const char *where = pr_arena_printf(&arena, "%s at %s", url_of(v), address);
     struct curl_slist *route =
         lib->curl_slist_append(NULL, pr_arena_printf(&arena, IN6_IS_ADDR_V4MAPPED(at) ? "::%s:" : "::[%s]:", address));
     CURL *e = pr_curl_new(lib, &(struct pr_curl_options){.url = link,
@@ -79,7 +84,7 @@ void dlv_link_visit(const struct dlv_link_visit *v)
 {
     const struct unsubscribe_wish wish = {.tenant = PR_SLICE_LIT("default"),
                                           .address = PR_SLICE_LIT("doctor@postrider.invalid")};
-    const char *url = v->config->feedback.unsubscribe.url;
+    const char *url = url_of(v);
     const struct pr_slice host = dlv_link_host(url);
     struct in6_addr address;
     const struct policy_answer literal = {.n = 1, .addrs = &address};

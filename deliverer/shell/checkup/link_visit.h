@@ -18,6 +18,7 @@ struct dlv_link_visit {
     uint64_t timeout_ms; /* for each address */
     bool loopback_only;  /* other addresses are left out */
     struct sender_listener to;
+    const char *url; /* NULL: feedback.unsubscribe.url */
 };
 void dlv_link_visit(const struct dlv_link_visit *v);
 /* The host of feedback.unsubscribe.url, without brackets. */

@@ -54,15 +54,15 @@ size_t dlv_own_names(const struct pr_config *c, struct pr_arena *arena, struct o
     const bool relayed = pr_sender_relay(c) != NULL;
     size_t n = 0;
     if (!relayed)
-        add_name(c, (struct own_name){OWN_HOST, ehlo_of(c), ""}, all, &n);
-    add_name(c, (struct own_name){OWN_RETURN_PATH, pr_sender_own_plan(c, "", relayed).return_path, ""}, all, &n);
+        add_name(c, (struct own_name){OWN_HOST, ehlo_of(c), "", NULL}, all, &n);
+    add_name(c, (struct own_name){OWN_RETURN_PATH, pr_sender_own_plan(c, "", relayed).return_path, "", NULL}, all, &n);
     if (pr_config_makes_links(c)) {
         const char *host = pr_arena_cstr(arena, dlv_link_host(c->feedback.unsubscribe.url));
-        add_name(c, (struct own_name){OWN_LINK, host, ""}, all, &n);
+        add_name(c, (struct own_name){OWN_LINK, host, "", NULL}, all, &n);
     }
     for (size_t i = 0; i < c->dkim.n_keys; i++) {
         const struct pr_conf_dkim_key *key = &c->dkim.keys[i];
-        add_name(c, (struct own_name){OWN_DOMAIN, pr_sender_signing_domain(key, NULL), key->domain}, all, &n);
+        add_name(c, (struct own_name){OWN_DOMAIN, pr_sender_signing_domain(key, NULL), key->domain, NULL}, all, &n);
     }
     return n;
 }
@@ -124,7 +124,7 @@ static bool is_ignored(const struct look *l, enum sender_check check)
         [SENDER_SPF] = PR_FAULT_SPF,       [SENDER_COVERED] = PR_FAULT_SPF,     [SENDER_DKIM] = PR_FAULT_DKIM,
         [SENDER_DMARC] = PR_FAULT_DMARC,   [SENDER_ALIGNMENT] = PR_FAULT_DMARC, [SENDER_NAME] = PR_FAULT_NAMES};
     const enum pr_fault fault = l->name->kind == OWN_LINK ? PR_FAULT_UNSUBSCRIBE : faults[check];
-    return l->config->ingress.faults[fault] == PR_FAULT_IGNORE;
+    return l->name->url == NULL && l->config->ingress.faults[fault] == PR_FAULT_IGNORE;
 }
 
 static enum own_state state_of(const struct look *l, const struct sender_finding *f)
@@ -211,6 +211,7 @@ void dlv_own_check(const struct own_checker *k, const struct own_name *n, struct
     if (n->kind != OWN_LINK)
         check_records(&l);
     else if (!is_ignored(&l, SENDER_DOMAIN))
-        dlv_link_visit(&(struct dlv_link_visit){k->config, &l.dns, VISIT_MS, !is_public(n->name), {on_finding, &l}});
+        dlv_link_visit(
+            &(struct dlv_link_visit){k->config, &l.dns, VISIT_MS, !is_public(n->name), {on_finding, &l}, n->url});
     pr_blocking_dns_fini(&l.dns);
 }

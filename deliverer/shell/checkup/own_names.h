@@ -13,6 +13,7 @@ struct own_name {
     enum own_kind kind;
     const char *name;
     const char *pattern; /* of a domain: the entry of dkim.keys that signs as it; otherwise "" */
+    const char *url;     /* of a link host; NULL: feedback.unsubscribe.url */
 };
 
 /* From best to worst. A doubtful record may be meant so: it is a fault only if it has been good before. */

@@ -23,6 +23,7 @@ void dlv_job_free(struct dlv_worker *w, struct job *job)
     dlv_contents_release(w, job);
     dlv_domain_unref(job->domain);
     pr_mail_transcoder_free(job->coder);
+    pr_tracking_signer_fini(&job->tracked.signer);
     dlv_journal_drop(&w->journal, &job->journal_slot);
     pr_arena_fini(&job->arena);
     pr_free(job);

@@ -71,6 +71,8 @@ struct mail_transcoder *dlv_job_transcoder(const struct job *job, unsigned to)
         pr_mail_transcoder_fill(t, job->envelope.placeholder, job->link);
     if ((to & MAIL_TO_FILLED) != 0 && job->view_link.len > 0)
         pr_mail_transcoder_fill(t, PR_SLICE_LIT(MAIL_VIEW_PLACEHOLDER), job->view_link);
+    if ((to & MAIL_TO_FILLED) != 0 && job->tracked.tracker.data != NULL)
+        pr_mail_transcoder_track(t, &job->tracked.tracker);
     return t;
 }
 

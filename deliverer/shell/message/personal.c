@@ -31,6 +31,7 @@ void dlv_job_own_fields(const struct dlv_worker *w, struct job *job)
     bool made = job->own_fields.len > 0 || dlv_job_has_links(job) || job->masked || job->sealed;
     if (!(e->verp || e->unsubscribe || pr_mail_has_own_links(e)) || job->group.n_rcpts != 1 || made)
         return;
+    dlv_job_track(w, job);
     const struct verp_name name = name_of(job);
     bool all_lists = (e->protections & MAIL_PROTECT_ALL_LISTS) != 0;
     struct pr_slice list = all_lists ? PR_SLICE_LIT("") : e->list;
@@ -98,7 +99,7 @@ void dlv_job_mark_for_relay(const struct dlv_worker *w, struct job *job)
     struct pr_buf fields = {0};
     pr_config_verp_rules(c, &rules);
     pr_buf_add(&fields, job->mail.prefix);
-    pr_relay_mark_field(&rules.keys, (enum relay_service)relay->service, wish, &job->group, &fields);
+    pr_relay_mark_field(&rules.keys, (enum relay_service)relay->service, wish, &job->group, job->tracked.tracker.data != NULL, &fields);
     job->mail.prefix = pr_arena_take(&job->arena, &fields);
 }
 

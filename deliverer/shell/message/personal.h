@@ -13,7 +13,7 @@ pr_wall dlv_return_path_date(const struct mail_envelope *e, uint64_t max_age_ms)
  * address that the queue has. */
 void dlv_job_own_fields(const struct dlv_worker *w, struct job *job);
 /* After that: its body gets links of its own. */
-static inline bool dlv_job_has_links(const struct job *job) { return job->link.len + job->view_link.len > 0; }
+static inline bool dlv_job_has_links(const struct job *job) { return job->link.len + job->view_link.len > 0 || job->tracked.tracker.data != NULL; }
 /* Appends job->proof to mail.prefix, unless the message leaves exactly as it is stored. Call it after signing, so that
  * the recipients of a message can still share a signature. */
 void dlv_job_add_proof(const struct dlv_worker *w, struct job *job);

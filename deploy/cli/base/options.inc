@@ -51,6 +51,9 @@ OPTION(CLI_SEND_AT, "at", 0, "TIME", "deliver from this time on, like \"2027-03-
 OPTION(CLI_HOURS, "hours", 0, "FROM-TO", "deliver only in these hours of each day, like 08:00-20:00")
 OPTION(CLI_TIME_ZONE, "time-zone", 0, "NAME",
        "time zone of the hours, like Europe/Berlin (default: the campaign's so far, or this machine's)")
+OPTION(CLI_TRACK, "track", 0, NULL, "count who opens the letter and clicks its links")
+OPTION(CLI_CLICKED, "clicked", 0, NULL, "only those who have clicked")
+OPTION(CLI_MACHINES, "machines", 0, NULL, "also count the opens and clicks of scanners and prefetchers")
 OPTION(CLI_ATTACH, "attach", 0, "FILE", "attach this file; can be given several times")
 OPTION(CLI_INJECT_URL, "url", 0, "URL", "injection API of another machine; its token is in $POSTRIDER_SEND_TOKEN")
 OPTION(CLI_NO_WAIT, "no-wait", 0, NULL, "exit once the request is accepted, without waiting for it to finish")
@@ -157,7 +160,7 @@ OPTION(CLI_PROVIDER, "provider", 0, "NAME", "mailbox provider, like google (Gmai
 OPTION(CLI_SOURCE, "source", 0, "NAME", "source that the mail leaves from")
 OPTION(CLI_CLASS, "class", 0, "CLASS", "transactional, normal or bulk")
 OPTION(CLI_BY, "by", 0, "LIST",
-       "group by tenant, provider (the default), campaign, source, domain, class, or none; separate several by commas")
+       "group by tenant, provider (the default), campaign, source, domain, class, tag, link or none; separate several by commas")
 OPTION(CLI_STEP, "step", 0, "STEP", "one line for each minute, hour or day")
 OPTION(CLI_FOLLOW, "follow", 'f', NULL, "wait for new events, until Ctrl-C or --timeout")
 OPTION(CLI_SENDING_DOMAIN, "sending-domain", 0, "DOMAIN", "only mail sent from this domain")

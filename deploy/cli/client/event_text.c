@@ -113,7 +113,10 @@ static void say_logged(const json_t *e, struct pr_buf *out)
     }
     const char *why = cli_api_str(e, cli_api_str(e, "reason")[0] != '\0' ? "reason" : "enhanced");
     recipients(e, out);
+    why = why[0] != '\0' ? why : cli_api_str(e, "url");
     pr_buf_printf(out, "%s%s", why[0] == '\0' ? "" : ": ", why);
+    if (json_object_get(e, "machine") != NULL)
+        pr_buf_printf(out, " (%s)", cli_api_str(e, "machine"));
 }
 
 void cli_event_text(const json_t *e, struct pr_buf *out)

@@ -23,7 +23,7 @@ struct walk {
 
 static void print_line(const struct cli *c, const json_t *e, struct pr_buf *out)
 {
-    static const char *const usual[] = {"recipient", "domain", "failure", "reply", "reason", "dns_name"},
+    static const char *const usual[] = {"recipient", "domain", "failure", "reply", "reason", "dns_name", "url", "machine"},
                       *const wide[] = {"tenant", "campaign", "sender", "remote", "provider", "source"};
     pr_buf_printf(out, "%.19s  %-16s  %-13s", cli_api_str(e, "time"), cli_api_str(e, "id"), cli_api_str(e, "event"));
     for (size_t i = 0; i < PR_ARRAY_LEN(usual); i++) {

@@ -177,7 +177,7 @@ static bool on_logged(void *data, json_t *e)
         return true;
     }
     if (strcmp(kind, "replied") == 0 || strcmp(kind, "unsubscribed") == 0 || strstr(kind, "suppressed") != NULL ||
-        json_object_get(e, "domain") != NULL)
+        json_object_get(e, "domain") != NULL || json_object_get(e, "first") != NULL)
         return true; /* they do not change what became of the mail */
     json_t *row = json_object_get(l->rows, id);
     l->more = row == NULL && json_object_size(l->rows) >= l->most + PR_MIN(l->to_filters, l->most);

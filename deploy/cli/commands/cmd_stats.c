@@ -13,22 +13,25 @@ static const struct column {
     const char *header, *field;
     bool wide;
     bool is_delay;
+    const char *with_machines; /* its other field; such a column is shown only where mail is tracked */
 } columns[] = {
-    {">ACCEPTED", "accepted", false, false},
-    {">DELIVERED", "delivered", false, false},
-    {">DEFERRED", "deferred", false, false},
-    {">BOUNCED", "bounced", false, false},
-    {">BOUNCED-LATER", "bounced_later", true, false},
-    {">EXPIRED", "expired", true, false},
-    {">DELETED", "deleted", true, false},
-    {">COMPLAINED", "complained", false, false},
-    {">UNSUBSCRIBED", "unsubscribed", true, false},
-    {">SUPPRESSED", "suppressed", true, false},
-    {">P50", "p50_ms", true, true},
-    {">P95", "p95_ms", false, true},
-    {">P99", "p99_ms", true, true},
-    {">WAITING", "waiting", false, false},
-    {">HELD-BACK", "held_back", false, false},
+    {">ACCEPTED", "accepted", false, false, NULL},
+    {">DELIVERED", "delivered", false, false, NULL},
+    {">DEFERRED", "deferred", false, false, NULL},
+    {">BOUNCED", "bounced", false, false, NULL},
+    {">BOUNCED-LATER", "bounced_later", true, false, NULL},
+    {">EXPIRED", "expired", true, false, NULL},
+    {">DELETED", "deleted", true, false, NULL},
+    {">COMPLAINED", "complained", false, false, NULL},
+    {">OPENED", "opened", false, false, "opened_with_machines"},
+    {">CLICKED", "clicked", false, false, "clicked_with_machines"},
+    {">UNSUBSCRIBED", "unsubscribed", true, false, NULL},
+    {">SUPPRESSED", "suppressed", true, false, NULL},
+    {">P50", "p50_ms", true, true, NULL},
+    {">P95", "p95_ms", false, true, NULL},
+    {">P99", "p99_ms", true, true, NULL},
+    {">WAITING", "waiting", false, false, NULL},
+    {">HELD-BACK", "held_back", false, false, NULL},
 };
 
 /* ---- asking ---- */
@@ -150,13 +153,37 @@ static void sparkline(struct cli_table *t, const json_t *series)
     pr_buf_fini(&line);
 }
 
+static bool is_by(const json_t *answer, const char *name)
+{
+    const json_t *groups = json_object_get(answer, "group");
+    for (size_t i = 0; i < json_array_size(groups); i++)
+        if (pr_slice_eq_str(pr_slice_str(json_string_value(json_array_get(groups, i))), name))
+            return true;
+    return false;
+}
+
+static bool is_shown(const struct cli *c, const json_t *answer, const struct column *column)
+{
+    const json_t *total = json_object_get(answer, "total");
+    if (is_by(answer, "link"))
+        return strcmp(column->field, "clicked") == 0;
+    if (column->with_machines != NULL)
+        return cli_api_num(total, "opened_with_machines") + cli_api_num(total, "clicked_with_machines") > 0;
+    if (is_by(answer, "tag") && (strcmp(column->field, "waiting") == 0 || strcmp(column->field, "held_back") == 0))
+        return false;
+    return !column->wide || c->variant == CLI_WIDE;
+}
+
 /* figures: the totals, or the series of which `point` is shown. */
-static void add_figures(const struct cli *c, struct cli_table *t, const json_t *figures, size_t point)
+static void add_figures(const struct cli *c, struct cli_table *t, const json_t *answer, const json_t *figures,
+                        size_t point)
 {
     for (size_t i = 0; i < PR_ARRAY_LEN(columns); i++) {
-        const json_t *v = json_object_get(figures, columns[i].field);
+        const json_t *v = json_object_get(figures, cli_has(c, CLI_MACHINES) && columns[i].with_machines != NULL
+                                                       ? columns[i].with_machines
+                                                       : columns[i].field);
         v = json_is_array(v) ? json_array_get(v, point) : v;
-        if (columns[i].wide && c->variant != CLI_WIDE)
+        if (!is_shown(c, answer, &columns[i]))
             continue;
         if (v == NULL || columns[i].is_delay)
             cli_table_cell(t, "%s", json_is_integer(v) ? cli_duration((uint64_t)json_integer_value(v)).text : "-");
@@ -196,13 +223,13 @@ static void print_figures(const struct cli *c, const json_t *answer, struct pr_b
     struct cli_table t;
     size_t n = 0;
     if (drawn == NULL || json_object_get(json_object_get(json_array_get(rows, 0), "series"), drawn) == NULL)
-        drawn = "delivered";
+        drawn = is_by(answer, "link") ? "clicked" : "delivered";
     for (; n < PR_MIN(json_array_size(groups), GROUPS_MAX); n++)
         headers[n] = header_of(&arena, json_string_value(json_array_get(groups, n)), "");
     if (by_time)
         headers[n++] = "TIME";
     for (size_t i = 0; i < PR_ARRAY_LEN(columns); i++)
-        if (!columns[i].wide || c->variant == CLI_WIDE)
+        if (is_shown(c, answer, &columns[i]))
             headers[n++] = columns[i].header;
     headers[n] = times == NULL || by_time ? NULL : header_of(&arena, drawn, " OVER TIME");
     cli_table_init(&t, headers, !cli_has(c, CLI_NO_HEADERS));
@@ -213,14 +240,15 @@ static void print_figures(const struct cli *c, const json_t *answer, struct pr_b
             if (by_time)
                 cli_table_cell(&t, "%.16s",
                                cli_time((uint64_t)json_integer_value(json_array_get(times, k)) * 1000).text);
-            add_figures(c, &t, by_time ? series : json_object_get(row, "total"), k);
+            add_figures(c, &t, answer, by_time ? series : json_object_get(row, "total"), k);
         }
         if (headers[n] != NULL)
             sparkline(&t, json_object_get(series, drawn));
     }
-    if (!by_time && json_array_size(rows) > 1) {
+    /* A recipient may count under several tags or links. */
+    if (!by_time && json_array_size(rows) > 1 && !is_by(answer, "tag") && !is_by(answer, "link")) {
         begin_row(&t, groups, NULL);
-        add_figures(c, &t, json_object_get(answer, "total"), 0);
+        add_figures(c, &t, answer, json_object_get(answer, "total"), 0);
         cli_table_row(&t); /* completes it: it has no sparkline */
     }
     cli_table_end(&t, out);
@@ -232,6 +260,8 @@ int cli_cmd_stats(struct cli *c)
     struct pr_buf path = {0};
     bool draws = c->output == CLI_TABLE && c->variant != CLI_CSV && c->limit > 0 && c->limit <= SPARK_ROWS_MAX;
     const char *by = cli_has(c, CLI_BY) ? c->values[CLI_BY] : "provider";
+    if (cli_has(c, CLI_MACHINES) && (cli_has(c, CLI_STEP) || c->variant == CLI_CSV))
+        return cli_fail(CLI_USAGE, "--machines is for a table of totals: leave out --step and -o csv");
     int code = make_path(c, "/api/v2/stats", ROWS_MAX, &path);
     cli_http_parameter("group", strcmp(by, "none") == 0 ? NULL : by, &path);
     cli_http_parameter("sort", c->values[CLI_SORT_BY], &path);

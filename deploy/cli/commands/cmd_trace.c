@@ -87,7 +87,7 @@ static json_t *as_remembered(const json_t *e)
     static const char *const members[][2] = {{"id", "id"},         {"at_ms", "at_ms"},       {"sender", "sender"}, {"size", "size"},
                                              {"code", "code"},     {"enhanced", "enhanced"}, {"reply", "text"},    {"remote", "remote"},
                                              {"reason", "reason"}, {"failure", "failure"},   {"client", "client_address"},
-                                             {"resend_of", "resend_of"}};
+                                             {"resend_of", "resend_of"}, {"url", "url"}, {"machine", "machine"}};
     bool suppressed = strcmp(cli_api_str(e, "event"), "deleted") == 0 && json_object_get(e, "cause") != NULL;
     json_t *r = json_pack("{s:s}", "event", cli_api_str(e, "event"));
     for (size_t i = 0; i < PR_ARRAY_LEN(kinds); i++) {
@@ -107,7 +107,7 @@ static json_t *as_remembered(const json_t *e)
 /* Recipients to whom the same happened at the same time share an event. data: the events so far, newest first. */
 static bool on_logged(void *data, json_t *e)
 {
-    static const char *const same[] = {"event", "outcome", "text", "reason", "remote"};
+    static const char *const same[] = {"event", "outcome", "text", "reason", "remote", "url", "machine"};
     json_t *r = as_remembered(e), *last = json_array_get(data, json_array_size(data) - 1);
     bool joins = last != NULL && cli_api_num(last, "at_ms") == cli_api_num(r, "at_ms");
     for (size_t i = 0; i < PR_ARRAY_LEN(same); i++)

@@ -5,7 +5,8 @@
     "lifetimes.CLASS=2h and pools.CLASS=NAME,\n" \
     "where CLASS is transactional, normal or bulk. Submission is limited by intake_rate=1000/h, " \
     "monthly_quota=100000,\n" \
-    "queue_messages=50000 and queue_size=1GiB, where 0 means no limit. An empty value resets a field.\n"
+    "queue_messages=50000 and queue_size=1GiB, where 0 means no limit. track=true tracks opens and clicks,\n" \
+    "and link_host=links.example.com names its own host for that. An empty value resets a field.\n"
 #define CREDENTIAL_FIELDS \
     "The fields are may_send=false, may_manage=false, class=bulk, classes=normal,bulk, may_set=class,campaign and\n" \
     "protections=unsubscribe_link,all_lists,bounces,suppressions. The last two may be none. An " \

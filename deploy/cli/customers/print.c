@@ -186,12 +186,15 @@ static void add_suspensions(const json_t *list, struct pr_buf *out)
 static void add_object(enum cust_kind kind, const json_t *o, struct pr_buf *out)
 {
     static const char *const shown[] = {
-        "unicode_name",  "id",          "tenant",        "secret",         "connections", "rate",         "quota",
-        "quota_reserve", "intake_rate", "monthly_quota", "queue_messages", "queue_size",  "lifetimes",    "pools",
-        "state",         "return_path", "may_send",      "may_manage",     "class",       "classes",      "may_set",
-        "protections",   "url",         "kinds",         "paused",         "format",      "batch_events", "public_key",
-        "subject",       "text",        "html",          "title",          "description", "public",       "logo",
-        "colour",        "done_url",    "applied_by",    "defined_in",     "shadowed_by", "claim"};
+        "unicode_name",   "id",          "tenant",        "secret",       "connections",
+        "rate",           "quota",       "quota_reserve", "intake_rate",  "monthly_quota",
+        "queue_messages", "queue_size",  "lifetimes",     "pools",        "track",
+        "link_host",      "state",       "return_path",   "may_send",     "may_manage",
+        "class",          "classes",     "may_set",       "protections",  "url",
+        "kinds",          "paused",      "format",        "batch_events", "public_key",
+        "subject",        "text",        "html",          "title",        "description",
+        "public",         "logo",        "colour",        "done_url",     "applied_by",
+        "defined_in",     "shadowed_by", "claim"};
     const json_t *keys = json_object_get(o, "keys");
     pr_buf_printf(out, "%s%s ", out->len > 0 ? "\n" : "", pr_cust_kind_names[kind]);
     cli_customer_title(kind, o, out);

@@ -7,7 +7,7 @@
 
 json_t *cli_customer_value(struct pr_slice field, struct pr_slice text)
 {
-    static const char *const flags[] = {"may_send", "may_manage", "paused", "claim", "public"};
+    static const char *const flags[] = {"may_send", "may_manage", "paused", "claim", "public", "track"};
     static const char *const truths[] = {"false", "true", "no", "yes", "off", "on"};
     static const char *const counts[] = {"connections", "monthly_quota", "queue_messages", "batch_events"};
     uint32_t n;

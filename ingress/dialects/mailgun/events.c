@@ -59,8 +59,9 @@ static bool read_kinds(struct ing_mailgun_poll *p)
 {
     static const char *const theirs[] = {"accepted", "delivered", "failed", "complained", "unsubscribed",
                                          "opened",   "clicked",   "stored", "rejected"};
-    static const char *const ours[] = {"accepted", "delivered", "deferred,bounced,bounced_later,expired,deleted",
-                                       "complained", "unsubscribed"};
+    static const char *const ours[] = {"accepted",   "delivered",    "deferred,bounced,bounced_later,expired,deleted",
+                                       "complained", "unsubscribed", "opened",
+                                       "clicked"};
     struct pr_slice rest = parameter(p, "event");
     unsigned wanted = rest.len == 0 ? ~0U : 0;
     while (rest.len > 0) {

@@ -19,6 +19,15 @@ static bool has_prefix(const struct ing_field *f, const char *prefix)
     return pr_slice_starts(f->name, pr_slice_str(prefix));
 }
 
+/* suffix: what follows the common beginning of the three names. */
+static void put_tracking(struct ing_translation *t, struct pr_slice suffix, struct pr_slice value)
+{
+    static const char *const what[] = {"", "-opens", "-clicks"};
+    const size_t i = pr_name_iindex(suffix, what, PR_ARRAY_LEN(what));
+    if (i < PR_ARRAY_LEN(what) && pr_slice_strip(value).len > 0)
+        ing_dialect_put_tracking(t, what[i], is_on(value));
+}
+
 static bool put_file(struct ing_translation *t, const struct ing_field *f)
 {
     struct pr_buf content = {0};
@@ -84,6 +93,8 @@ static bool put_field(struct ing_translation *t, const struct ing_field *f)
         return f->value.len == 0 || put_time(t, f->value);
     if (pr_slice_eq_str(f->name, "o:sending-ip-pool"))
         return ing_dialect_put(t, t->request, PR_SLICE_LIT("pool"), f->value);
+    if (has_prefix(f, "o:tracking"))
+        put_tracking(t, pr_slice_from(f->name, strlen("o:tracking")), f->value);
     if (pr_slice_eq_str(f->name, "o:testmode"))
         t->test |= is_on(f->value);
     return true;
@@ -126,7 +137,8 @@ static bool finish_complete(struct ing_translation *t, const struct ing_call *ca
     (void)json_object_del(t->request, "subject");
     pr_tree_put(t->request, "envelope", json_string("header"));
     pr_buf_add(&t->message, message->value);
-    return flatten(t, "to") && flatten(t, "cc") && flatten(t, "bcc") && flatten(t, "tags") && flatten(t, "metadata");
+    return flatten(t, "to") && flatten(t, "cc") && flatten(t, "bcc") && flatten(t, "tags") && flatten(t, "options") &&
+           flatten(t, "metadata");
 }
 
 /* Ghost sends a batch again, with new contents, after any error and for longer than requests are remembered. */
@@ -213,6 +225,8 @@ static bool read_field(struct ing_translation *t, struct pr_slice name, struct p
 {
     if (ing_dialect_admit(t, ING_MAILGUN, name, is_on(value)) == NULL)
         return false;
+    if (pr_slice_starts(name, PR_SLICE_LIT("X-Mailgun-Track")))
+        put_tracking(t, pr_slice_from(name, strlen("X-Mailgun-Track")), value);
     if (pr_slice_eq_str(name, "X-Mailgun-Tag"))
         return ing_dialect_put(t, ing_dialect_list(t->request, "tags"), name, value);
     if (pr_slice_eq_str(name, "X-Mailgun-Sending-Ip-Pool"))

@@ -207,6 +207,17 @@ static void put_bypass(json_t *request, json_t *settings)
             pr_tree_put(request, "class", json_string("transactional"));
 }
 
+static void put_tracking(struct ing_translation *t, const json_t *settings, const char *of_opens, const char *of_clicks)
+{
+    const json_t *const given[] = {json_object_get(settings, of_opens), json_object_get(settings, of_clicks)};
+    for (size_t i = 0; i < PR_ARRAY_LEN(given); i++) {
+        const json_t *inner = json_object_get(given[i], "settings"),
+                     *enable = json_object_get(inner != NULL ? inner : given[i], "enable");
+        if (enable != NULL && !json_is_null(enable))
+            ing_dialect_put_tracking(t, i == 0 ? "-opens" : "-clicks", is_on(given[i]));
+    }
+}
+
 static bool personalize(struct ing_translation *t, const json_t *given)
 {
     const json_t *all = json_object_get(given, "personalizations");
@@ -305,6 +316,7 @@ static bool translate(struct ing_translation *t, const struct ing_call *call)
     json_t *given = ing_dialect_parse(t, "the body", call->body);
     bool ok = given != NULL && admit_all(t, "", given) && put_message(t, given) && personalize(t, given);
     put_bypass(t->request, json_object_get(given, "mail_settings"));
+    put_tracking(t, json_object_get(given, "tracking_settings"), "open_tracking", "click_tracking");
     json_decref(given);
     return ok;
 }
@@ -337,6 +349,7 @@ static bool read_field(struct ing_translation *t, struct pr_slice name, struct p
     (void)json_object_update(ing_dialect_object(t->request, "metadata"), json_object_get(given, "unique_args"));
     copy(t->request, "pool", given, "ip_pool");
     put_bypass(t->request, json_object_get(given, "filters"));
+    put_tracking(t, json_object_get(given, "filters"), "opentrack", "clicktrack");
     json_decref(given);
     return ok;
 }

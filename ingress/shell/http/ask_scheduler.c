@@ -10,6 +10,7 @@
 #include "common/net/bus/bus.h"
 #include "common/net/bus/bus_roles.h"
 #include "common/sys/broker.h"
+#include "common/sys/clock.h"
 
 enum { SCHEDULERS_TRIED = 4 };
 
@@ -45,17 +46,17 @@ static bool ask_this_machine(struct scheduler_call *a)
     return answered;
 }
 
-/* The scheduler of this machine, if there is one, and then others by turns. */
+/* The scheduler of this machine, if there is one, and then others, from a random one on. */
 void ing_ask_scheduler(struct scheduler_call *a)
 {
-    static _Atomic size_t turn;
     const struct pr_config *c = a->config;
     if (ask_this_machine(a))
         return;
     struct pr_arena arena = {0};
     struct pr_roster *roster = pr_bus_roster(a->shared->bus);
     struct pr_conf_node *all = pr_calloc(PR_SCHEDULERS_MAX, sizeof *all);
-    size_t n = pr_roster_merge(c->cluster.listed, c->cluster.n_listed, roster, all), first = atomic_fetch_add(&turn, 1);
+    size_t n = pr_roster_merge(c->cluster.listed, c->cluster.n_listed, roster, all),
+           first = (size_t)pr_random_seed() % PR_SCHEDULERS_MAX;
     for (size_t i = 0; i < PR_MIN(n, (size_t)SCHEDULERS_TRIED); i++) {
         const struct pr_conf_node *node = &all[(first + i) % n];
         struct pr_buf admin = {0};

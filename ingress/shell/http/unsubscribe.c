@@ -4,6 +4,8 @@
 
 #include "common/base/alloc.h"
 #include "common/base/scan.h"
+#include "common/delivery/feedback/tracking.h"
+#include "common/delivery/feedback/unsubscribe.h"
 #include "ingress/shell/http/http_door.h"
 #include "ingress/shell/readers/visit.h"
 #include "ingress/shell/worker_internal.h"
@@ -47,7 +49,9 @@ static void on_request(void *data, const struct pr_http_request *req, struct pr_
         ing_relay_webhook(&v, relay, out);
     else if (!has_small_body(req))
         pr_http_error(out, 413, "too_large", "the body may have at most %d bytes", BODY_MAX);
-    else if (ing_is_copy_link(req))
+    else if (pr_tracking_is_link(ing_last_segment(req)))
+        ing_reader_tracked_link(&v, s->workers[0]->outbox, out);
+    else if (pr_slice_starts(ing_last_segment(req), PR_SLICE_LIT(VIEW_LINK_PREFIX)))
         ing_reader_copy(&v, out);
     else
         ing_reader_visit(&v, out);

@@ -13,17 +13,6 @@
 
 enum { PATIENCE_MS = 10000, CONNECT_MS = 1000, ANSWER_MAX = 128 << 20 };
 
-static struct pr_slice last_segment(const struct pr_http_request *req)
-{
-    const struct pr_slice path = pr_slice_cut(pr_http_target(req), '?', &(struct pr_slice){0});
-    return pr_slice_from(path, pr_slice_rfind(path, '/') + 1);
-}
-
-bool ing_is_copy_link(const struct pr_http_request *req)
-{
-    return pr_slice_starts(last_segment(req), PR_SLICE_LIT(VIEW_LINK_PREFIX));
-}
-
 static void replace(struct pr_buf *text, struct pr_slice placeholder, struct pr_slice link)
 {
     struct pr_buf filled = {0};
@@ -94,7 +83,7 @@ void ing_reader_copy(const struct visit *v, struct pr_http_response *out)
     json_t *letter = NULL;
     pr_config_verp_rules(v->config, &rules);
     const bool valid =
-        pr_view_read(&rules.keys, pr_slice_from(last_segment(v->req), strlen(VIEW_LINK_PREFIX)), &room, &w);
+        pr_view_read(&rules.keys, pr_slice_from(ing_last_segment(v->req), strlen(VIEW_LINK_PREFIX)), &room, &w);
     const unsigned status = valid ? fetch(v, &w, &letter) : 404;
     if (letter != NULL) {
         show(v, &rules.keys, w, letter, out);

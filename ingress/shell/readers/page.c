@@ -128,7 +128,8 @@ void ing_reader_page(const struct reader_page *p, struct pr_buf *out)
     set(values, "ink", pr_slice_str(ink_on(colour)));
     set(values, "logo", p->look.logo);
     set(values, "done_url", p->look.done_url);
-    set(values, "sender", sender.len > 0 ? sender : value_of(values, PR_SLICE_LIT("unsubscribe")));
+    set(values, "sender",
+        sender.len > 0 ? sender : value_of(values, pr_slice_str(p->target.len > 0 ? "continue" : "unsubscribe")));
     set(values, "notice", value_of(values, pr_slice_str(p->notice != NULL ? p->notice : "")));
     put(values, head, out);
     if (p->is_done && p->look.done_url.len > 0)
@@ -141,6 +142,13 @@ void ing_reader_page(const struct reader_page *p, struct pr_buf *out)
     }
     if (p->notice != NULL)
         put(values, "<p role=\"status\">{{notice}}</p>\n", out);
+    if (p->target.len > 0) {
+        set(values, "target", p->target);
+        put(values,
+            "<p style=\"overflow-wrap: anywhere\"><a href=\"{{target}}\" rel=\"nofollow "
+            "noreferrer\">{{target}}</a></p>\n",
+            out);
+    }
     if (p->n > 0)
         put_choices(values, p, out);
     pr_buf_str(out, "</main>\n</html>\n");

@@ -25,9 +25,10 @@ struct reader_page {
     struct cust_list look;
     struct reader_choice *choices; /* the last is READER_ALL */
     size_t n;
-    const char *notice; /* a key of languages.json; NULL: none */
-    bool has_more;      /* public lists that it does not show */
-    bool is_done;       /* she has just left */
+    const char *notice;     /* a key of languages.json; NULL: none */
+    struct pr_slice target; /* of a link that we do not follow unasked */
+    bool has_more;          /* public lists that it does not show */
+    bool is_done;           /* she has just left */
 };
 
 /* Without choices it has only the notice. */

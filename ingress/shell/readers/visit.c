@@ -192,3 +192,9 @@ void ing_reader_visit(const struct visit *v, struct pr_http_response *out)
     pr_buf_fini(&room);
     pr_arena_fini(&r.arena);
 }
+
+struct pr_slice ing_last_segment(const struct pr_http_request *req)
+{
+    const struct pr_slice path = pr_slice_cut(pr_http_target(req), '?', &(struct pr_slice){0});
+    return pr_slice_from(path, pr_slice_rfind(path, '/') + 1);
+}

@@ -20,7 +20,9 @@ void ing_reader_visit(const struct visit *v, struct pr_http_response *out);
 struct reader_page;
 void ing_reader_answer(const struct reader_page *page, unsigned status, struct pr_http_response *out);
 
-bool ing_is_copy_link(const struct pr_http_request *req);
+struct pr_slice ing_last_segment(const struct pr_http_request *req);
+struct outbox;
+void ing_reader_tracked_link(const struct visit *v, struct outbox *outbox, struct pr_http_response *out);
 void ing_reader_copy(const struct visit *v, struct pr_http_response *out);
 
 /* NULL: the path is not that of a relay's webhook. */

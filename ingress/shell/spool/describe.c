@@ -7,6 +7,7 @@
 #include "common/mail/gather.h"
 #include "common/mail/mime/header_words.h"
 #include "common/mail/options.h"
+#include "common/net/problems.h"
 #include "common/mail/protections.h"
 #include "common/mail/suppression.h"
 #include "ingress/shell/spool/spool_internal.h"
@@ -117,6 +118,15 @@ static bool gets_link_by_class(const struct pr_config *c, const struct mail_enve
     return pr_config_wants_unsubscribe(c, e->tenant, e->class_);
 }
 
+static void forgo_tracking(struct upload *u, struct mail_envelope *e)
+{
+    enum { PROBLEM_MS = 3600 * 1000 };
+    e->data.options &= ~(unsigned)MAIL_TRACK;
+    pr_problem(u->spool->o.log, PR_PROBLEM_TRACKING_UNAVAILABLE, PR_SLICE_LIT("configuration"), PROBLEM_MS,
+               "Mail of %.*s asks for tracking, which needs feedback.unsubscribe.url and the event log. It leaves with its links unchanged.",
+               PR_SLICE_ARG(pr_mail_tenant_of(e->tenant)));
+}
+
 static void describe_events(struct upload *u, struct pr_slice last, struct mail_envelope *e, struct pr_arena *arena)
 {
     const struct pr_config *c = u->spool->config;
@@ -138,6 +148,8 @@ static void describe_events(struct upload *u, struct pr_slice last, struct mail_
     if (c->events.subjects && e->submitted)
         e->subject = pr_feedback_subject(facts.subject, arena);
     e->list = lowered(e->list.len > 0 ? e->list : facts.list, arena);
+    if (pr_mail_tracked(e->data.options) != 0 && !pr_config_can_track(c))
+        forgo_tracking(u, e);
     /* Mail for a content filter gets both when it comes back. A report that we forward must not cause another one. */
     bool in_body = e->placeholder.len > 0;
     if (!e->submitted || (pr_mail_is_bounce(e) && !in_body) || u->pipeline.context.only_forwarded ||

@@ -53,30 +53,50 @@ static void name_part(struct telling *t, struct upload *u)
         u->item.keyed = false; /* the token does not choose the shard */
 }
 
-bool ing_telling_add(struct telling *t, uint32_t shard, const struct mail_heard *h)
+static struct upload *open_part(struct telling *t, uint32_t shard)
 {
     static const struct spool_owner ops = {.committed = on_committed};
-    struct mail_heard for_heir = *h;
-    if (shard >= t->spool->book.shards.n)
-        return false;
     struct telling_part *p = pr_new(struct telling_part);
     p->of = t;
     p->shard = shard;
-    if (pr_bits_has(&t->spool->layout.sealed, shard)) {
-        for_heir.former_shard = (uint8_t)shard;
-        for_heir.look_up = false;
-        h = &for_heir;
-        shard = pr_wire_heir(shard, t->spool->n_homes);
-    }
     pr_list_init(&p->link);
     pr_list_push_back(&t->parts, &p->link);
     p->upload = ing_upload_open(t->spool, p, 0);
     ing_upload_own(p->upload, &ops);
     if (t->name != 0)
         name_part(t, p->upload);
-    pr_mail_heard_encode(h, &p->upload->meta.bytes);
-    ing_upload_tell(p->upload, shard);
+    return p->upload;
+}
+
+bool ing_telling_add(struct telling *t, uint32_t shard, const struct mail_heard *h)
+{
+    struct mail_heard for_heir = *h;
+    if (shard >= t->spool->book.shards.n)
+        return false;
+    struct upload *u = open_part(t, shard);
+    if (pr_bits_has(&t->spool->layout.sealed, shard)) {
+        for_heir.former_shard = (uint8_t)shard;
+        for_heir.look_up = false;
+        h = &for_heir;
+        shard = pr_wire_heir(shard, t->spool->n_homes);
+    }
+    pr_mail_heard_encode(h, &u->meta.bytes);
+    ing_upload_tell(u, shard);
     return true;
+}
+
+enum ing_shard_ear ing_telling_ear(struct spool *sp, uint32_t shard)
+{
+    if (sp->n_homes > 0 && (shard >= sp->book.shards.n || pr_bits_has(&sp->layout.sealed, shard)))
+        return ING_SHARD_GONE;
+    return sp->n_homes > 0 && !sp->closing && ing_spool_leader(sp, shard) != NULL ? ING_SHARD_LISTENS : ING_SHARD_SILENT;
+}
+
+void ing_telling_add_items(struct telling *t, uint32_t shard, struct pr_slice items)
+{
+    struct upload *u = open_part(t, shard);
+    pr_buf_add(&u->meta.bytes, items);
+    ing_upload_tell(u, shard);
 }
 
 bool ing_telling_add_listed(struct telling *t, uint32_t shard, const struct mail_heard *h)

@@ -19,6 +19,11 @@ PR_MUST_USE bool ing_telling_add(struct telling *t, uint32_t shard, const struct
 /* For an unsubscribe. `shard` logs the event, and shard 0 lists the address and answers when the leaders of all shards have confirmed that.
  * If there is no such shard, another one logs it, without its message. False: no shard is known yet. */
 PR_MUST_USE bool ing_telling_add_listed(struct telling *t, uint32_t shard, const struct mail_heard *h);
+/* GONE: it has been sealed or retired, so its messages' events are gone too. */
+enum ing_shard_ear { ING_SHARD_LISTENS, ING_SHARD_SILENT, ING_SHARD_GONE };
+enum ing_shard_ear ing_telling_ear(struct spool *sp, uint32_t shard);
+/* Encoded items, for a shard that listens. */
+void ing_telling_add_items(struct telling *t, uint32_t shard, struct pr_slice items);
 bool ing_telling_waits_for(const struct telling *t, uint32_t shard);
 /* At any time; no callback follows. NULL is a no-op. */
 void ing_telling_free(struct telling *t);

@@ -1,7 +1,7 @@
 /* What the sender's options need of the configuration. It runs when tenant and class are final. */
 #include "common/base/alloc.h"
+#include "common/conf/delivery/keep.h"
 #include "common/conf/feedback.h"
-#include "common/conf/keep.h"
 #include "common/mail/options.h"
 #include "common/sys/clock.h"
 #include "ingress/shell/stages/stage.h"

@@ -9,6 +9,7 @@
 #include "common/link/customers.h"
 #include "common/mail/address.h"
 #include "common/mail/mime/signers.h"
+#include "common/mail/options.h"
 #include "common/mailauth/dkim/field.h"
 #include "common/net/problems.h"
 #include "ingress/shell/customers/inquiry.h"
@@ -104,6 +105,14 @@ static void set_pool(struct upload_owner *o)
                    PR_SLICE_ARG(e->tenant), PR_SLICE_ARG(pool));
 }
 
+static void set_tracking(struct upload_owner *o)
+{
+    struct mail_envelope *e = &o->envelope;
+    if (o->inquiry.core.track && e->class_ != MAIL_CLASS_TRANSACTIONAL)
+        e->data.options |= MAIL_TRACK;
+    e->link_host = o->inquiry.core.link_host;
+}
+
 static void tell_too_many(struct upload *u)
 {
     ing_upload_refuse_with(u, "protections", 550, PR_SLICE_LIT("5.5.3"),
@@ -146,6 +155,7 @@ static void conclude(void *data)
         if (o->inquiry.core.signer.len > 0)
             set_signer(o);
         set_pool(o);
+        set_tracking(o);
     }
     struct pr_buf last = o->last;
     pr_buf_init(&o->last);

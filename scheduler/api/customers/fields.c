@@ -281,6 +281,35 @@ static void write_pools(const struct cust_object *o, const char *key, struct pr_
     pr_json(out, J_CLOSE_OBJECT);
 }
 
+static bool read_track(const struct given *g, struct cust_object *o)
+{
+    return sched_field_flag(g->r, g->value, g->field, false, &o->as_tenant.track);
+}
+
+static void write_track(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    pr_json(out, J_BOOL(key, o->as_tenant.track));
+}
+
+static bool read_link_host(const struct given *g, struct cust_object *o)
+{
+    struct pr_slice *host = &o->as_tenant.link_host, port;
+    if (!sched_field_text(g->r, g->value, g->field, host))
+        return false;
+    const struct pr_slice name = pr_slice_cut(*host, ':', &port);
+    bool ok = name.len <= CUST_NAME_MAX && pr_slice_find(name, '.') != SIZE_MAX &&
+              pr_is_alpha(name.ptr[name.len - 1]) &&
+              (port.ptr == NULL || pr_parse_u64(port, UINT16_MAX, &(uint64_t){0}) == 0);
+    for (size_t i = 0; i < name.len; i++)
+        ok = ok && (pr_is_alnum(name.ptr[i]) || name.ptr[i] == '-' || name.ptr[i] == '.');
+    return g->value == NULL || ok || BAD(g, "it must be a host's name in ASCII, like links.example.com");
+}
+
+static void write_link_host(const struct cust_object *o, const char *key, struct pr_buf *out)
+{
+    pr_json(out, J_OR_NULL(o->as_tenant.link_host.len > 0, J_SLICE(key, o->as_tenant.link_host)));
+}
+
 /* ---- credentials ---- */
 
 static bool read_may_send(const struct given *g, struct cust_object *o)
@@ -710,6 +739,8 @@ static const struct field {
     {CUST_TENANT, "queue_size", read_queue_size, write_queue_size},
     {CUST_TENANT, "lifetimes", read_lifetimes, write_lifetimes},
     {CUST_TENANT, "pools", read_pools, write_pools},
+    {CUST_TENANT, "track", read_track, write_track},
+    {CUST_TENANT, "link_host", read_link_host, write_link_host},
     {CUST_CREDENTIAL, "may_send", read_may_send, write_may_send},
     {CUST_CREDENTIAL, "may_manage", read_may_manage, write_may_manage},
     {CUST_CREDENTIAL, "class", read_class, write_class},

@@ -5,7 +5,7 @@
 
 #include "common/base/hex.h"
 #include "common/base/json.h"
-#include "common/conf/keep.h"
+#include "common/conf/delivery/keep.h"
 #include "common/mail/options.h"
 #include "scheduler/api/gather.h"
 #include "scheduler/api/kept/letter.h"

@@ -43,7 +43,7 @@ static bool on_event(void *data, const struct event *e)
 {
     struct offering *o = data;
     const struct wish *w = o->wish;
-    if ((w->filter.kinds == 0 && e->kind >= MAIL_EVENT_REFUSED) || !sched_log_filter_matches(&w->filter, o->rules, e))
+    if ((w->filter.kinds == 0 && (MAIL_EVENTS_USUAL >> e->kind & 1) == 0) || !sched_log_filter_matches(&w->filter, o->rules, e))
         return true;
     if (w->filter.counted && sched_log_is_repeat(w->node->replicas.of[o->shard], e))
         return true;

@@ -37,9 +37,11 @@ static bool read_list(struct reading *r, const char *name, const char *plural, c
                       unsigned *ret)
 {
     struct pr_buf all = {0};
+    uint64_t bits = 0;
     for (struct pr_slice rest = text_of(r, name); rest.len > 0;)
-        *ret |= 1U << pr_name_iindex(pr_slice_trim(pr_slice_cut(rest, ',', &rest)), words, n);
-    if (*ret < 1U << n)
+        bits |= UINT64_C(1) << pr_name_iindex(pr_slice_trim(pr_slice_cut(rest, ',', &rest)), words, n);
+    *ret |= (unsigned)bits;
+    if (bits >> n == 0)
         return true;
     for (unsigned i = 0; i < n; i++)
         pr_buf_printf(&all, "%s%s", all.len == 0 ? "" : ", ", words[i]);

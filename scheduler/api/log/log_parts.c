@@ -63,6 +63,8 @@ bool sched_log_is_repeat(struct shard *s, const struct event *e)
 {
     const bool is_report =
         e->kind == MAIL_EVENT_BOUNCED_LATER || e->kind == MAIL_EVENT_COMPLAINED || e->kind == MAIL_EVENT_UNSUBSCRIBED;
+    if (pr_mail_event_is_read(e->kind))
+        return (e->marks & MAIL_FIRST) == 0;
     return is_report && sched_stats_reported(sched_shard_stage(s), sched_shard_event_index(s), e).before;
 }
 

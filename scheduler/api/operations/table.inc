@@ -208,7 +208,7 @@ OP("moveConsumer", "POST", "consumers", sched_api_consumer_move, OPERATOR, OWNER
 OP("getStats", "GET", "stats", sched_api_stats, VIEWER, ANY, "Delivery statistics, by default of the last day",
    .tenants = true, .early = true, .gives = "Stats text/csv",
    PARAMS(OF_STATS, ONLY("domain"), ONLY("class"),
-          TEXT("group", "Up to three of the six filter names, separated by commas"),
+          TEXT("group", "Up to three of the six filter names, `tag` and `link`, separated by commas"),
           TEXT("step", "The default, `all`, gives totals only", .words = "minute hour day auto all"),
           TEXT("sort", "The figures whose sum ranks the groups; by default `attempts`"),
           NUMBER("limit", 1, 20000, "Further groups are summed in one row", .usual = 50),

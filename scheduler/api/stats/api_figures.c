@@ -13,7 +13,7 @@ static const char *const percentile_names[STATS_PERCENTILES] = {"p50_ms", "p95_m
 
 struct asked {
     struct stats_query q;
-    enum stats_dimension groups[STATS_PUBLIC_DIMENSIONS]; /* in the caller's order */
+    enum stats_dimension groups[STATS_DIMENSIONS]; /* in the caller's order */
     size_t n_groups;
     bool csv;
 };
@@ -23,20 +23,23 @@ struct asked {
 static const char *read_groups(struct pr_slice list, struct asked *a)
 {
     while (list.len > 0) {
-        size_t d = pr_name_index(pr_slice_trim(pr_slice_cut(list, ',', &list)), sched_stats_dimension_names,
-                                 STATS_PUBLIC_DIMENSIONS);
-        if (d >= STATS_PUBLIC_DIMENSIONS || (a->q.grouped >> d & 1) != 0)
-            return "group by tenant, provider, campaign, source, domain or class: each at most once, separated by "
-                   "commas";
+        const struct pr_slice name = pr_slice_trim(pr_slice_cut(list, ',', &list));
+        size_t d = pr_name_index(name, sched_stats_dimension_names, STATS_PUBLIC_DIMENSIONS);
+        if (pr_slice_eq_str(name, "tag") || pr_slice_eq_str(name, "link")) {
+            a->q.of.subject = pr_slice_eq_str(name, "tag") ? STATS_OF_TAGS : STATS_OF_LINKS;
+            d = STATS_TEXT;
+        }
+        if (d == STATS_PUBLIC_DIMENSIONS || (a->q.grouped >> d & 1) != 0)
+            return "group by tenant, provider, campaign, source, domain, class, and tag or link: each at most once, "
+                   "separated by commas";
         a->q.grouped |= 1U << d;
         a->groups[a->n_groups++] = (enum stats_dimension)d;
     }
     if (a->q.top > 0 && a->n_groups > 2)
         return "top is for one or two groups";
-    if (sched_stats_cube_for(STATS_OF_MAIL, a->q.of.filter.dimensions, a->q.grouped) == STATS_CUBES)
+    if (sched_stats_cube_for(a->q.of.subject, a->q.of.filter.dimensions, a->q.grouped) == STATS_CUBES)
         return "this combination is not stored: filters and groups may name tenant, provider and one of campaign, "
-               "source, "
-               "domain and class; or provider, source and class";
+               "source, domain and class; or provider, source and class; or tenant, campaign and a tag or link";
     return NULL;
 }
 
@@ -47,8 +50,7 @@ static const char *read_sort(struct pr_slice list, struct stats_query *q)
         size_t i = pr_name_index(name, sched_stats_count_names, STATS_COUNTS);
         if (i >= STATS_COUNTS && !pr_slice_eq_str(name, "attempts"))
             return "sort by attempts, accepted, delivered, deferred, bounced, bounced_later, expired, deleted, "
-                   "complained, "
-                   "unsubscribed, suppressed, waiting or held_back";
+                   "complained, unsubscribed, suppressed, waiting, held_back, opened or clicked";
         q->sort |= i < STATS_COUNTS ? 1U << i : STATS_ATTEMPTS;
     }
     return NULL;
@@ -73,6 +75,8 @@ static bool read_request(const struct pr_http_request *req, struct asked *a, str
     const char *wrong = read_groups(pr_slice_str(pr_http_query(req, "group")), a);
     if (wrong == NULL)
         wrong = read_sort(pr_slice_str(pr_http_query(req, "sort")), &a->q);
+    if (a->q.sort == 0 && a->q.of.subject == STATS_OF_LINKS)
+        a->q.sort = 1U << STATS_CLICKED;
     if (wrong == NULL)
         wrong = read_step(pr_http_query(req, "step"), &a->q);
     if (wrong != NULL)
@@ -81,6 +85,13 @@ static bool read_request(const struct pr_http_request *req, struct asked *a, str
 }
 
 /* ---- the answer ---- */
+
+static const char *group_name(const struct asked *a, size_t i)
+{
+    if (a->groups[i] == STATS_TEXT)
+        return a->q.of.subject == STATS_OF_TAGS ? "tag" : "link";
+    return sched_stats_dimension_names[a->groups[i]];
+}
 
 static bool has_delay(const struct stats_point *p, size_t i)
 {
@@ -95,7 +106,8 @@ static void write_total(const struct stats_figures *f, struct pr_buf *b)
         pr_json(b, J_UINT(sched_stats_count_names[i], p.counts[i]));
     for (size_t i = 0; i < STATS_PERCENTILES; i++)
         pr_json(b, J_OR_NULL(has_delay(&p, i), J_INT(percentile_names[i], p.delay_ms[i])));
-    pr_json(b, J_OPEN_OBJECT("bounces"));
+    pr_json(b, J_UINT("opened_with_machines", f->of[STATS_OPENED_WITH_MACHINES]),
+            J_UINT("clicked_with_machines", f->of[STATS_CLICKED_WITH_MACHINES]), J_OPEN_OBJECT("bounces"));
     for (enum pr_failure c = PR_FAILURE_NONE + 1; c < PR_FAILURE_NR; c++) {
         uint64_t n = f->of[sched_stats_bounce_figure(c)];
         pr_json(b, J_IF(n > 0, J_UINT(pr_failure_names[c], n)));
@@ -106,7 +118,9 @@ static void write_total(const struct stats_figures *f, struct pr_buf *b)
 static void write_series(const struct stats_point *points, size_t n, struct pr_buf *b)
 {
     pr_json(b, J_OPEN_OBJECT("series"));
-    for (size_t i = 0; i < STATS_EVENT_COUNTS; i++) {
+    for (size_t i = 0; i < STATS_COUNTS; i++) {
+        if (!sched_stats_is_of_events(i))
+            continue;
         pr_json(b, J_OPEN_ARRAY(sched_stats_count_names[i]));
         for (size_t k = 0; k < n; k++)
             pr_json(b, J_UINT(NULL, points[k].counts[i]));
@@ -128,7 +142,7 @@ static void write_json(struct node *n, const struct asked *a, const struct stats
     pr_json(b, J_STR("step", step_names[a->q.series ? (size_t)a->q.step : STEP_ALL]), J_UINT("step_s", step_s),
             J_OPEN_ARRAY("group"));
     for (size_t i = 0; i < a->n_groups; i++)
-        pr_json(b, J_STR(NULL, sched_stats_dimension_names[a->groups[i]]));
+        pr_json(b, J_STR(NULL, group_name(a, i)));
     pr_json(b, J_CLOSE_ARRAY, J_UINT("groups", r->n_groups), J_IF(a->q.series, J_OPEN_ARRAY("times")));
     for (size_t i = 0; i < r->n_points; i++)
         pr_json(b, J_UINT(NULL, r->times_s[i]));
@@ -139,7 +153,7 @@ static void write_json(struct node *n, const struct asked *a, const struct stats
         const struct stats_row *row = r->rows[i];
         pr_json(b, J_OPEN_OBJECT(NULL), J_OPEN_OBJECT("key"));
         for (size_t k = 0; k < a->n_groups; k++)
-            pr_json(b, J_SLICE(sched_stats_dimension_names[a->groups[k]], row->names.of[a->groups[k]]));
+            pr_json(b, J_SLICE(group_name(a, k), row->names.of[a->groups[k]]));
         pr_json(b, J_CLOSE_OBJECT, J_BOOL("other", row->other));
         write_total(&row->total, b);
         if (a->q.series)
@@ -171,6 +185,8 @@ static void write_line(const struct asked *a, const struct stats_row *row, uint6
     }
     for (enum pr_failure c = PR_FAILURE_NONE + 1; !a->q.series && c < PR_FAILURE_NR; c++)
         pr_buf_printf(b, "%llu,", (unsigned long long)row->total.of[sched_stats_bounce_figure(c)]);
+    pr_buf_printf(b, "%llu,%llu,", (unsigned long long)p.counts[STATS_OPENED],
+                  (unsigned long long)p.counts[STATS_CLICKED]);
     end_line(b);
 }
 
@@ -178,13 +194,14 @@ static void write_csv(const struct asked *a, const struct stats_result *r, struc
 {
     pr_buf_str(b, "time,");
     for (size_t i = 0; i < a->n_groups; i++)
-        pr_buf_printf(b, "%s,", sched_stats_dimension_names[a->groups[i]]);
+        pr_buf_printf(b, "%s,", group_name(a, i));
     for (size_t i = 0; i < STATS_EVENT_COUNTS; i++)
         pr_buf_printf(b, "%s,", sched_stats_count_names[i]);
     for (size_t i = 0; i < STATS_PERCENTILES; i++)
         pr_buf_printf(b, "%s,", percentile_names[i]);
     for (enum pr_failure c = PR_FAILURE_NONE + 1; !a->q.series && c < PR_FAILURE_NR; c++)
         pr_buf_printf(b, "bounces_%s,", pr_failure_names[c]);
+    pr_buf_str(b, "opened,clicked,");
     end_line(b);
     for (size_t i = 0; i < r->n_rows; i++) {
         if (!a->q.series)

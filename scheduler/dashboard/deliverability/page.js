@@ -7,6 +7,7 @@ import { messagesBehind } from './events.js';
 import { learnedLimits } from './limits.js';
 import { backoffList, backoffsOf, bounceClasses, curves, findings, note, refusals, totals } from './panels.js';
 import { campaignProgress, warmUp } from './progress.js';
+import { campaignReaders } from './readers.js';
 import { breakdown, heatMap } from './ranking.js';
 import { DAY, DIMENSIONS, nameOf, OTHER, providerCalled, RANGES, View, when } from './view.js';
 
@@ -153,10 +154,11 @@ async function figures(view, answer) {
     d => view.splitsBy(d) && (d !== 'domain' || view.has('tenant')),
   );
   const leading = view.has('provider') && tables[0] === 'tenant';
-  const [backoffs, progress, plan, limits, heat, replies, ...lists] = await Promise.all([
+  const [backoffs, progress, readers, plan, limits, heat, replies, ...lists] = await Promise.all([
     backoffsOf(view),
     ...[
       campaignProgress(view),
+      campaignReaders(view, answer.total),
       warmUp(view),
       learnedLimits(view),
       heatMap(view),
@@ -170,6 +172,7 @@ async function figures(view, answer) {
     totals(view, answer),
     findings(view, answer),
     progress,
+    readers,
     plan,
     heat,
     leading && lists.shift(),

@@ -100,7 +100,7 @@ static unsigned kinds_of(const struct cust_webhook *w)
 {
     unsigned kinds = w->n_kinds == 0 ? pr_format_usual_kinds(w->format) : 0;
     for (size_t i = 0; i < w->n_kinds; i++)
-        kinds |= 1U << pr_mail_event_named(w->kinds[i]);
+        kinds |= (unsigned)(UINT64_C(1) << pr_mail_event_named(w->kinds[i])); /* an unknown one has no bit */
     return kinds;
 }
 

@@ -3,8 +3,8 @@
 #include "scheduler/shard/kept/shard_kept.h"
 
 #include "common/base/endian.h"
+#include "common/conf/delivery/keep.h"
 #include "common/conf/delivery/transport.h"
-#include "common/conf/keep.h"
 #include "common/mail/options.h"
 #include "common/mail/suppression.h"
 #include "common/net/causes.h"

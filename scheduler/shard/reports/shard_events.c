@@ -7,11 +7,13 @@
 #include "common/mail/mime/signers.h"
 #include "common/mail/suppression.h"
 #include "common/net/problems.h"
+#include "common/wire/version.h"
 #include "scheduler/shard/cluster/shard_life.h"
 #include "scheduler/shard/limits/shard_notices.h"
 #include "scheduler/shard/limits/shard_room.h"
 #include "scheduler/shard/limits/shard_zero.h"
 #include "scheduler/shard/mail/shard_acks.h"
+#include "scheduler/shard/reports/inbox.h"
 #include "scheduler/shard/reports/shard_confirm.h"
 #include "scheduler/shard/reports/shard_dsn.h"
 #include "scheduler/shard/reports/shard_suppress.h"
@@ -239,6 +241,14 @@ static bool wants_refusals(struct shard *s, const struct mail_heard *first)
     return fit;
 }
 
+static void take_reads(struct shard *s, struct pr_slice items)
+{
+    enum { PROBLEM_MS = 600000 };
+    if (pr_fsm_events(s->fsm)->on && sched_shard_may_use(s, WIRE_LEVEL_0_7) && !sched_inbox_add(s->inbox, items))
+        pr_problem(s->o.log, PR_PROBLEM_TRACKING_UNAVAILABLE, PR_SLICE_LIT("scheduler"), PROBLEM_MS,
+                   "Some opens and clicks are not recorded, because they come too fast. The links still work.");
+}
+
 /* While new settings spread, an ingress may take reports before the log is on. They would leave no event, so their senders must come again. */
 void sched_shard_take_heard(struct shard *s, const struct shard_asker *asker, struct pr_slice items)
 {
@@ -247,7 +257,10 @@ void sched_shard_take_heard(struct shard *s, const struct shard_asker *asker, st
     bool logs = pr_fsm_events(s->fsm)->on != s->events->switching;
     struct mail_heard first;
     struct pr_slice rest = items;
-    if (pr_mail_heard_next(&rest, &first) == 0 && first.kind >= MAIL_EVENT_REFUSED && !wants_refusals(s, &first)) {
+    const bool has_first = pr_mail_heard_next(&rest, &first) == 0, is_read = has_first && pr_mail_event_is_read(first.kind);
+    if (is_read)
+        take_reads(s, items);
+    if (is_read || (has_first && first.kind >= MAIL_EVENT_REFUSED && !wants_refusals(s, &first))) {
         sched_shard_acknowledge(s, asker, WIRE_ACK_OK, 0);
         return;
     }

@@ -19,6 +19,8 @@ const struct stats_cube sched_stats_cubes[STATS_CUBES] = {
     {STATS_OF_REFUSALS, 1, 4, {STATS_TENANT, STATS_PROVIDER, STATS_REFUSAL, STATS_SOURCE}},
     {STATS_OF_REFUSALS, 4, 2, {STATS_REFUSAL, STATS_TEXT}},
     {STATS_OF_BACKOFFS, 1, 6, {STATS_PROVIDER, STATS_TEXT, STATS_SOURCE, STATS_TENANT, STATS_CAMPAIGN, STATS_DOMAIN}},
+    {STATS_OF_TAGS, 2, 3, {STATS_TENANT, STATS_CAMPAIGN, STATS_TEXT}},
+    {STATS_OF_LINKS, 2, 3, {STATS_TENANT, STATS_CAMPAIGN, STATS_TEXT}},
 };
 
 unsigned sched_stats_cube_for(enum stats_subject subject, unsigned filtered, unsigned grouped)
@@ -88,7 +90,7 @@ bool sched_stats_fact_read(struct pr_slice key, struct stats_fact *ret)
 {
     uint32_t minute;
     uint8_t subject;
-    if (pr_get_be32(&key, &minute) != 0 || pr_get_u8(&key, &subject) != 0 || subject > STATS_OF_BACKOFFS)
+    if (pr_get_be32(&key, &minute) != 0 || pr_get_u8(&key, &subject) != 0 || subject > STATS_OF_LINKS)
         return false;
     ret->time_s = (uint64_t)minute * 60;
     ret->subject = (enum stats_subject)subject;

@@ -19,14 +19,14 @@ enum stats_dimension {
     STATS_CLASS,
     STATS_PUBLIC_DIMENSIONS,
     STATS_REFUSAL = STATS_PUBLIC_DIMENSIONS, /* a hash of the text, which is too long to repeat for each tenant */
-    STATS_TEXT,                              /* of a refusal: its class, a blank and its pattern */
+    STATS_TEXT,                              /* a tag, a link, or a refusal's class, a blank and its pattern */
     STATS_DIMENSIONS,
 };
 extern const char *const sched_stats_dimension_names[STATS_PUBLIC_DIMENSIONS];
 
-enum stats_subject { STATS_OF_MAIL, STATS_OF_REFUSALS, STATS_OF_BACKOFFS };
+enum stats_subject { STATS_OF_MAIL, STATS_OF_REFUSALS, STATS_OF_BACKOFFS, STATS_OF_TAGS, STATS_OF_LINKS };
 
-enum { STATS_CUBES = 14, STATS_NAME_MAX = 320, STATS_KEY_MAX = 5 + STATS_DIMENSIONS * (STATS_NAME_MAX + 1) };
+enum { STATS_CUBES = 16, STATS_NAME_MAX = 320, STATS_KEY_MAX = 5 + STATS_DIMENSIONS * (STATS_NAME_MAX + 1) };
 
 struct stats_names {
     struct pr_slice of[STATS_DIMENSIONS];

@@ -3,9 +3,9 @@
 #include "common/base/alloc.h"
 #include "scheduler/stats/core/varint.h"
 
-const char *const sched_stats_count_names[STATS_COUNTS] = {"accepted",      "delivered",  "deferred", "bounced",
-                                                           "bounced_later", "expired",    "deleted",  "complained",
-                                                           "unsubscribed",  "suppressed", "waiting",  "held_back"};
+const char *const sched_stats_count_names[STATS_COUNTS] = {
+    "accepted",   "delivered",    "deferred",   "bounced", "bounced_later", "expired", "deleted",
+    "complained", "unsubscribed", "suppressed", "waiting", "held_back",     "opened",  "clicked"};
 
 /* The stored order. New classes go to the end. */
 static const enum pr_failure classes[] = {
@@ -15,7 +15,7 @@ static const enum pr_failure classes[] = {
     PR_FAILURE_ROUTING,        PR_FAILURE_NETWORK,     PR_FAILURE_TLS,        PR_FAILURE_PROTOCOL, PR_FAILURE_SYSTEM,
     PR_FAILURE_EXPIRED};
 _Static_assert(PR_ARRAY_LEN(classes) == PR_FAILURE_NR - 1, "each class of failure has a figure");
-_Static_assert(PR_ARRAY_LEN(classes) <= STATS_DELAYS - STATS_BOUNCES, "the classes fit");
+_Static_assert(PR_ARRAY_LEN(classes) <= STATS_OPENED_WITH_MACHINES - STATS_BOUNCES, "the classes fit");
 
 unsigned sched_stats_bounce_figure(enum pr_failure failure)
 {

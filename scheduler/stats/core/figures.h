@@ -23,17 +23,23 @@ enum stats_figure {
     STATS_EVENT_COUNTS,
     STATS_WAITING = STATS_EVENT_COUNTS, /* these two are of the present: see waiting.h */
     STATS_HELD_BACK,
+    STATS_OPENED, /* these two count recipients, without machines */
+    STATS_CLICKED,
     STATS_COUNTS,
     /* Accepted recipients whose provider turned out to be this one, or another. A query adds them to STATS_ACCEPTED. */
     STATS_MOVED_IN = 14,
     STATS_MOVED_OUT,
     STATS_BOUNCES = 16, /* by class: sched_stats_bounce_figure */
-    STATS_DELAYS = 48,  /* the histogram of the time to delivery */
-    STATS_FIRST = 172,  /* these two are times in seconds, and are not added */
+    STATS_OPENED_WITH_MACHINES = 46,
+    STATS_CLICKED_WITH_MACHINES,
+    STATS_DELAYS = 48, /* the histogram of the time to delivery */
+    STATS_FIRST = 172, /* these two are times in seconds, and are not added */
     STATS_LAST,
     STATS_FIGURES,
 };
 enum { STATS_ATTEMPTS = 1U << STATS_DELIVERED | 1U << STATS_DEFERRED | 1U << STATS_BOUNCED };
+/* The others are of the present. */
+static inline bool sched_stats_is_of_events(size_t count) { return count != STATS_WAITING && count != STATS_HELD_BACK; }
 extern const char *const sched_stats_count_names[STATS_COUNTS];
 
 struct stats_figures {

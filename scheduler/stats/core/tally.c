@@ -33,14 +33,39 @@ static void add_refusal(struct stats_tally *t, const struct stats_outcome *o, ui
     add(t, &fact);
 }
 
+static void put_counts(struct stats_tally *t, const struct stats_outcome *o)
+{
+    for (unsigned i = 0; i < STATS_COUNTS; i++)
+        sched_stats_figure_put(i, o->counts[i], &t->figures);
+    sched_stats_figure_put(sched_stats_bounce_figure(o->failure),
+                           o->counts[STATS_BOUNCED] + o->counts[STATS_BOUNCED_LATER], &t->figures);
+    sched_stats_figure_put(STATS_OPENED_WITH_MACHINES, o->opened_with_machines, &t->figures);
+    sched_stats_figure_put(STATS_CLICKED_WITH_MACHINES, o->clicked_with_machines, &t->figures);
+    sched_stats_figure_put(sched_stats_delay_figure(o->delay_ms), o->counts[STATS_DELIVERED], &t->figures);
+}
+
+static void add_named(struct stats_tally *t, const struct stats_outcome *o, enum stats_subject subject,
+                      struct pr_slice name)
+{
+    const struct stats_names names = {{[STATS_TENANT] = o->names.of[STATS_TENANT],
+                                       [STATS_CAMPAIGN] = o->names.of[STATS_CAMPAIGN],
+                                       [STATS_TEXT] = name}};
+    put_counts(t, o);
+    add(t, &(struct stats_fact){o->time_s, subject, names});
+}
+
+void sched_stats_tally_link(struct stats_tally *t, const struct stats_outcome *o, struct pr_slice link)
+{
+    add_named(t, o, STATS_OF_LINKS, link);
+}
+
 void sched_stats_tally_outcome(struct stats_tally *t, const struct stats_outcome *o)
 {
     uint64_t bounces = o->counts[STATS_BOUNCED] + o->counts[STATS_BOUNCED_LATER];
-    for (unsigned i = 0; i < STATS_COUNTS; i++)
-        sched_stats_figure_put(i, o->counts[i], &t->figures);
-    sched_stats_figure_put(sched_stats_bounce_figure(o->failure), bounces, &t->figures);
-    sched_stats_figure_put(sched_stats_delay_figure(o->delay_ms), o->counts[STATS_DELIVERED], &t->figures);
+    put_counts(t, o);
     add(t, &(struct stats_fact){o->time_s, STATS_OF_MAIL, o->names});
+    for (struct pr_slice rest = o->tags; rest.len > 0;)
+        add_named(t, o, STATS_OF_TAGS, pr_slice_cut(rest, ',', &rest));
     if (o->pattern.len > 0 && bounces + o->counts[STATS_DEFERRED] > 0)
         add_refusal(t, o, bounces);
 }

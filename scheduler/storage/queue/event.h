@@ -31,6 +31,7 @@ struct event {
     uint64_t until_ms;      /* suppressed: its end; 0: none */
     enum mail_cause cause;  /* suppressed */
     enum mail_authority authority;
+    uint16_t marks;         /* of an open or a click, whose `diagnostic` is the URL */
     uint64_t heard_ms;      /* mail_heard.time_ms */
 };
 

@@ -104,6 +104,10 @@ static int read_heard(struct reader *r, struct pr_slice in, struct event *e)
                         .diagnostic = h.diagnostic, .remote = h.remote, .reason = h.reason, .until_ms = h.until_ms, .cause = h.cause,
                         .authority = h.authority,
                         .heard_ms = h.time_ms, .former_shard = h.former_shard, .source = h.source, .delivered_to = h.delivered_to};
+    if (pr_mail_event_is_read(h.kind)) {
+        e->marks = h.code;
+        e->code = 0;
+    }
     if (r->q->msg_id == 0 || r->q->msg_id == h.msg_id)
         pass_on(r, e);
     e->envelope = NULL;

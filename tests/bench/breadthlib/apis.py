@@ -1,4 +1,5 @@
 """One mailing as a request to each sending API: a path, a body and header fields."""
+
 import base64
 import json
 from dataclasses import dataclass
@@ -19,6 +20,8 @@ class Mailing:
     template: str = ""  # in place of the letter; only our own API has them
     key: bool = False  # an Idempotency-Key
     values: int = 1  # for each recipient
+    links: int = 0  # beside the unsubscribe link
+    options: tuple[str, ...] = ()  # only our own API has them
 
     @property
     def is_batch(self) -> bool:
@@ -34,7 +37,12 @@ class Mailing:
 
     def letter(self, placeholder: str) -> str:
         """NAME in the placeholder stands for the name of each value."""
-        return html(self.size, "\n".join(placeholder.replace("NAME", name) for name in self.names))
+        links = [
+            f'<a href="https://example.com/products/{n}?utm_source=news&amp;utm_medium=mail">Buy</a>\n'
+            for n in range(self.links)
+        ]
+        links += ['<a href="{{unsubscribe_url}}">Unsubscribe</a>\n'] * bool(links)
+        return html(self.size, "\n".join(placeholder.replace("NAME", name) for name in self.names)) + "".join(links)
 
     def values_of(self, to: str, placeholder="NAME") -> dict[str, str]:
         return {
@@ -57,6 +65,7 @@ class Mailing:
 def content_and_entries(m: Mailing) -> tuple[dict, list[dict]]:
     content = {"template": m.template} if m.template else {"subject": "News", "html": m.letter("{{NAME}}")}
     entries = [{"to": to, "substitutions": m.values_of(to)} for to in m.everyone]
+    content |= {"options": m.options} if m.options else {}
     return {"from": SENDER, **content, **m.attachments()}, entries
 
 

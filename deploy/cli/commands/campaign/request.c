@@ -43,6 +43,8 @@ void cli_mailing_write_head(const struct cli_mailing *m, bool stored, struct pr_
             J_IF(!cli_has(c, CLI_CLASS), J_STR("class", test && m->posting.url == NULL ? "transactional" : "bulk")));
     for (size_t i = 0; i < PR_ARRAY_LEN(passed); i++)
         pr_json(out, J_SLICE_IF(passed[i].member, pr_slice_str(c->values[passed[i].option])));
+    if (cli_has(c, CLI_TRACK))
+        pr_json(out, J_ARRAY("options", J_STR(NULL, "track")));
     if (!test && m->at.ms > cli_wall_ms()) {
         size_t begin = pr_json_begin_string(out, "release_at");
         pr_mail_time_format(m->at, out);

@@ -9,6 +9,7 @@
 #define CLI_CAMPAIGNS CLI_API_V2 "campaigns"
 
 int cli_cmd_campaign_list(struct cli *c);
+int cli_cmd_campaign_readers(struct cli *c);
 int cli_cmd_campaign_cancel(struct cli *c);
 int cli_cmd_campaign_resume(struct cli *c);
 

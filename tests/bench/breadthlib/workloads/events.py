@@ -74,10 +74,10 @@ def consumer(s, count, kind):
     return cost
 
 
-def delivered(s, count):
+def delivered(s, count, **mailing):
     """Sends a mailing, and returns the return path and the text of each message."""
     with s.world.keeping() as kept, s.delivering(count):
-        post_all([apis.stream(s, Mailing(readers(count), 2 * KB))])
+        post_all([apis.stream(s, Mailing(readers(count), 2 * KB, **mailing))])
     s.settle()
     return kept
 
@@ -89,6 +89,21 @@ def unsubscribes(s, clients, button=b"List-Unsubscribe=One-Click"):
     form = {"Content-Type": "application/x-www-form-urlencoded"}
     clicks = [(link, button, form) for link in links]
     return s.timed(len(clicks), lambda: post_all(clicks, clients, keep=False, port=443))
+
+
+def redirects(s, clients):
+    """Each link of a tracked mailing is followed once, on kept connections. Recording the clicks counts too."""
+    sent = delivered(s, s.scaled(1000), links=5, options=("track-clicks",))
+    links = [
+        link for _, text in sent for link in re.findall(r"https://[^/]+(/[\w/]*c\.[\w.-]+)", text.replace("=\r\n", ""))
+    ]
+    clicks = [(link, None, {"User-Agent": "Mozilla/5.0 (X11; Linux x86_64) Firefox/128.0"}) for link in links]
+
+    def click():
+        post_all(clicks, clients, port=443)
+        time.sleep(2)
+
+    return s.timed(len(clicks), click)
 
 
 def late_bounces(s, count):

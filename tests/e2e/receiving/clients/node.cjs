@@ -38,6 +38,19 @@ const actions = {
     return answer.headers['x-message-id'];
   },
 
+  async tracking() {
+    const Mailgun = require('mailgun.js').default;
+    const client = new Mailgun(require('form-data')).client({ username: 'api', key: order.secret, url: order.url });
+    const mail = require('@sendgrid/mail');
+    mail.setApiKey(order.secret);
+    mail.client.setDefaultRequest('baseUrl', order.url);
+    const message = { from: 'news@shop.example', subject: 'News', html: '<a href="https://shop.example/">Shop</a>' };
+    const { opens, clicks } = order;
+    await client.messages.create('shop.example', { ...message, to: `mailgun.${order.to}`, 'o:tracking-opens': opens, 'o:tracking-clicks': clicks });
+    const trackingSettings = { openTracking: { enable: opens }, clickTracking: { enable: clicks, enableText: false } };
+    return mail.send({ ...message, to: `sendgrid.${order.to}`, trackingSettings });
+  },
+
   mailgunTemplate() {
     const Mailgun = require('mailgun.js').default;
     const client = new Mailgun(require('form-data')).client({ username: 'api', key: order.secret, url: order.url });

@@ -1,4 +1,4 @@
-#include "common/conf/keep.h"
+#include "common/conf/delivery/keep.h"
 
 #include "common/base/scan.h"
 
