@@ -138,10 +138,13 @@ static enum mail_recode choose(const struct mail_transcoder *t)
     return (f->binary && (t->to & MAIL_TO_TEXT) != 0) || !legible ? MAIL_RECODE_BASE64 : MAIL_RECODE_QP;
 }
 
+/* It is encoded anew whatever it holds, so the first pass need not look at it. */
+static bool is_tracked(const struct mail_transcoder *t) { return t->filling && t->filler->tracker != NULL && t->entity.html; }
+
 /* The first pass has read the whole body: notes in the plan what it needs. */
 static void note_body(struct mail_transcoder *t)
 {
-    bool fills = t->filling && (t->filler->filled > t->filled_before || (t->filler->tracker != NULL && t->entity.html));
+    bool fills = is_tracked(t) || (t->filling && t->filler->filled > t->filled_before);
     enum mail_recode recode = !fills ? choose(t) : t->entity.encoding == MAIL_ENTITY_BASE64 ? MAIL_RECODE_BASE64 : MAIL_RECODE_QP;
     const struct findings *f = &t->found;
     t->changes |= recode != MAIL_RECODE_NOTHING;
@@ -223,7 +226,7 @@ static void release_line_end(struct mail_transcoder *t)
 
 static void take_text(struct mail_transcoder *t, struct pr_slice text)
 {
-    if (text.len == 0)
+    if (text.len == 0 || (!t->writing && is_tracked(t)))
         return;
     release_line_end(t);
     if (t->filling)
