@@ -100,6 +100,10 @@ PR_MUST_USE int pr_config_edit(struct pr_slice text, const char *path, struct pr
 PR_MUST_USE int pr_config_append(struct pr_slice text, struct pr_slice path, struct pr_slice member, struct pr_buf *out,
                                  struct pr_buf *reterr);
 
+/* Removes the first member whose `key` has that value; with the key "", a plain one. Errors as above. */
+PR_MUST_USE int pr_config_remove(struct pr_slice text, struct pr_slice path, const char *key, struct pr_slice value,
+                                 struct pr_buf *out, struct pr_buf *reterr);
+
 /* Appends "FILE:LINE" of an item; false: it has its default. element: the entry of a list of maps, or NULL. */
 bool pr_config_where(const struct pr_config *c, const char *path, const void *element, struct pr_buf *out);
 /* The same for a value of limits[], which may come from the entry "*". */

@@ -70,11 +70,12 @@ const struct cli_command cli_commands[] = {
      "Compares FILE with the running scheduler's configuration, including defaults. For a secret it shows only that it has\n"
      "changed. Changes from an earlier reload that still need a restart are listed too.\n"
      "Exit code 0: no differences, 1: differences, 2: errors in FILE, 5: no scheduler is running.\n"},
-    {"config", "set", "KEY VALUE [FILE]", 1, 3, TAKES(CLI_DRY_RUN, CLI_NO_HEADERS), CLI_SETUP, cli_cmd_config_set,
-     "change one setting in the file (postconf -e)",
+    {"config", "set", "KEY VALUE [KEY VALUE...] [FILE]", 1, ANY_ARGS, TAKES(CLI_DRY_RUN, CLI_NO_HEADERS), CLI_SETUP, cli_cmd_config_set,
+     "change settings in the file (postconf -e)",
      "Preserves comments and formatting. KEY is a path like queue.lifetime; separate list items with commas. The result is\n"
      "checked before it atomically replaces the file. Running daemons use it after their next reload.\n"
-     "Use an editor for list entries (routes, limits, listeners ...), multi-line values, and lists that contain comments.\n"},
+     "Settings that need each other, like a certificate and its key, go into one call. KEY[] adds an entry to a list.\n"
+     "Use an editor to change entries (routes, limits ...), multi-line values, and lists that contain comments.\n"},
     {"config", "apply", "[FILE]", 0, 1, TAKES(CLI_DRY_RUN, CLI_REASON, CLI_NO_HEADERS, CLI_USER),
      CLI_SETUP, cli_cmd_config_apply, "reload the daemons on this machine (postfix reload)",
      "Refuses a file that fails `config check`. Shows what has changed and what needs a restart. With FILE, it installs\n"
@@ -283,6 +284,11 @@ const struct cli_command cli_commands[] = {
      "SERVICE is sendgrid or mailgun, and the default NAME. The relay takes what the new addresses of its pool cannot send yet,\n"
      "and reports its bounces, complaints and unsubscribes. Without --key-file, it only prints what to enter at the service.\n"},
     {"relay", "list", "", 0, 0, NULL, CLI_SHAPING, cli_cmd_relay_list, "list the relays that report to us, with their URLs", NULL},
+    {"relay", "remove", "NAME", 1, 1, NULL, CLI_SHAPING, cli_cmd_relay_remove, "remove a relay, its login and its webhook from the file",
+     "Its mail moves to the rest of the pool. Suspend it a few days earlier, so that its last bounces still arrive.\n"},
+    {"sources", "list", "", 0, 0, TAKES(SORTED), CLI_SHAPING, cli_cmd_sources, "the same as `sources`", NULL},
+    {"sources", "add", "ADDRESS [PRIVATE]", 1, 2, NULL, CLI_SHAPING, cli_cmd_sources_add, "add an IPv4 address to the file and the pool, to be warmed up from today",
+     "Behind NAT, PRIVATE is the machine's own address. Run `postrider config apply` afterwards.\n"},
     {"sources", "suspend", "SOURCE", 1, 1, TAKES(SUSPEND), CLI_SHAPING, cli_cmd_suspend, "pause sending from a source IP",
      "Its mail uses the pool's other sources until the suspension ends. If the pool has no other source, the mail stays\n"
      "queued. Otherwise works like `dest suspend`.\n"},

@@ -298,7 +298,7 @@ int pr_config_edit_key(struct pr_slice text, size_t index, const char *path, str
     return ok ? 0 : PR_EINVAL;
 }
 
-/* ---- a further member of a list ---- */
+/* ---- the members of a list ---- */
 
 static const yaml_node_t *member_named(struct edit *e, const yaml_node_t *list, struct pr_slice name)
 {
@@ -341,14 +341,47 @@ static void extend(struct edit *e, const yaml_node_t *list, struct pr_slice memb
     pr_buf_fini(&text);
 }
 
-static bool append(struct edit *e, struct pr_slice member, struct pr_slice as_list, struct pr_buf *out)
+/* A plain member may have a weight behind a colon. */
+static bool is_member(struct edit *e, const yaml_node_t *n, const char *key, struct pr_slice value)
+{
+    const yaml_node_t *v = key[0] == '\0' ? n : value_of(e, n, key);
+    if (v == NULL || v->type != YAML_SCALAR_NODE)
+        return false;
+    const struct pr_slice text = pr_slice(v->data.scalar.value, v->data.scalar.length);
+    return pr_slice_eq(v == n ? pr_slice_head(text, pr_slice_find(text, ':')) : text, value);
+}
+
+static size_t end_of(struct edit *e, yaml_node_item_t item) { return offset_of(e, &last_leaf(e, yaml_document_get_node(&e->doc, item))->end_mark); }
+
+static size_t start_of(struct edit *e, yaml_node_item_t item) { return offset_of(e, &yaml_document_get_node(&e->doc, item)->start_mark); }
+
+static bool shorten(struct edit *e, const yaml_node_t *name, const yaml_node_t *list, const char *key, struct pr_slice value, struct pr_buf *out)
+{
+    const yaml_node_item_t *first = list->data.sequence.items.start, *top = list->data.sequence.items.top, *i = first;
+    while (i < top && !is_member(e, yaml_document_get_node(&e->doc, *i), key, value))
+        i++;
+    if (i == top)
+        return edit_refuse(e, "does not have it in this file");
+    if (top - first == 1)
+        return replace(e, name, list, PR_SLICE_LIT("[]"), out);
+    size_t from = i == first ? start_of(e, *i) : end_of(e, i[-1]), to = i == first ? start_of(e, i[1]) : end_of(e, *i);
+    if (list->data.sequence.style == YAML_BLOCK_SEQUENCE_STYLE) {
+        from = pr_slice_rfind(pr_slice_head(e->text, start_of(e, *i)), '\n') + 1;
+        to = next_line(e, end_of(e, *i) - 1);
+    }
+    splice(e, from, to, PR_SLICE_LIT(""), out);
+    return true;
+}
+
+/* removed_by: NULL to append. */
+static bool change_list(struct edit *e, const char *removed_by, struct pr_slice member, struct pr_slice as_list, struct pr_buf *out)
 {
     const yaml_node_t *key = NULL, *node = yaml_document_get_root_node(&e->doc);
     for (size_t i = 0; i < e->n; i++) {
         struct pr_slice name, part = pr_slice_cut(e->parts[i], '[', &name);
         const yaml_node_pair_t *p = find_key(e, node, part);
         if (p == NULL)
-            return name.len == 0 ? insert(e, i, key, node, as_list, out) : edit_refuse(e, "is not in this file");
+            return name.len == 0 && removed_by == NULL ? insert(e, i, key, node, as_list, out) : edit_refuse(e, "is not in this file");
         key = yaml_document_get_node(&e->doc, p->key);
         node = yaml_document_get_node(&e->doc, p->value);
         if (name.len > 0 && (node = member_named(e, node, pr_slice_head(name, name.len - 1))) == NULL)
@@ -356,11 +389,13 @@ static bool append(struct edit *e, struct pr_slice member, struct pr_slice as_li
     }
     if (node == NULL || node->type != YAML_SEQUENCE_NODE)
         return edit_refuse(e, "is not written as a list");
+    if (removed_by != NULL)
+        return shorten(e, key, node, removed_by, member, out);
     extend(e, node, member, out);
     return true;
 }
 
-int pr_config_append(struct pr_slice text, struct pr_slice path, struct pr_slice member, struct pr_buf *out, struct pr_buf *reterr)
+static int edit_list(struct pr_slice text, struct pr_slice path, const char *removed_by, struct pr_slice member, struct pr_buf *out, struct pr_buf *reterr)
 {
     struct pr_buf name = {0}, as_list = {0};
     yaml_parser_t parser;
@@ -375,11 +410,22 @@ int pr_config_append(struct pr_slice text, struct pr_slice path, struct pr_slice
     (void)yaml_parser_initialize(&parser);
     yaml_parser_set_input_string(&parser, (const unsigned char *)(text.len > 0 ? text.ptr : ""), text.len);
     bool loaded = yaml_parser_load(&parser, &e.doc) != 0;
-    bool ok = loaded ? append(&e, member, pr_buf_slice(&as_list), out) : edit_refuse(&e, "is in a file with errors");
+    bool ok = loaded ? change_list(&e, removed_by, member, pr_buf_slice(&as_list), out) : edit_refuse(&e, "is in a file with errors");
     if (loaded)
         yaml_document_delete(&e.doc);
     yaml_parser_delete(&parser);
     pr_buf_fini(&name);
     pr_buf_fini(&as_list);
     return ok ? 0 : PR_EINVAL;
+}
+
+int pr_config_append(struct pr_slice text, struct pr_slice path, struct pr_slice member, struct pr_buf *out, struct pr_buf *reterr)
+{
+    return edit_list(text, path, NULL, member, out, reterr);
+}
+
+int pr_config_remove(struct pr_slice text, struct pr_slice path, const char *key, struct pr_slice value, struct pr_buf *out,
+                     struct pr_buf *reterr)
+{
+    return edit_list(text, path, key, value, out, reterr);
 }

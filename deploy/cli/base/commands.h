@@ -18,6 +18,11 @@ int cli_cmd_dest_list(struct cli *c);
 int cli_cmd_sources(struct cli *c);
 int cli_cmd_relay_add(struct cli *c);
 int cli_cmd_relay_list(struct cli *c);
+int cli_cmd_relay_remove(struct cli *c);
+int cli_cmd_sources_add(struct cli *c);
+struct pr_config;
+/* That of the first address that warms up, or else of the first address. NULL: none. */
+const char *cli_pool_of_own_sources(const struct pr_config *config);
 /* For `status`: a line for each relay that only takes overflow. sources: as in /api/v2/sources. */
 struct json_t;
 void cli_relay_lines(const struct json_t *sources, struct pr_buf *out);

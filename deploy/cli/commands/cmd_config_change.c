@@ -321,25 +321,60 @@ static bool is_named_yaml(const char *file)
     return dot != NULL && (strcmp(dot, ".yaml") == 0 || strcmp(dot, ".yml") == 0);
 }
 
+/* A key that ends in [] gets a further member; LIST[]-KEY loses the one whose KEY has that value. */
+static int edit_pair(struct pr_slice text, const char *const *pair, struct pr_buf *out, struct pr_buf *why)
+{
+    struct pr_slice key = pr_slice_str(pair[0]), value = pr_slice_str(pair[1]);
+    const char *removed_by = strstr(pair[0], "[]-");
+    if (removed_by != NULL)
+        return pr_config_remove(text, pr_slice_head(key, (size_t)(removed_by - pair[0])), removed_by + strlen("[]-"), value, out, why);
+    return pr_slice_iends(key, PR_SLICE_LIT("[]")) ? pr_config_append(text, pr_slice_head(key, key.len - 2), value, out, why)
+                                                   : pr_config_edit(text, pair[0], value, out, why);
+}
+
+/* Each change works on the result of the one before. */
+static int edit_pairs(const struct cli *c, const char *file, struct edit *e)
+{
+    struct pr_buf before = {0}, why = {0}, part = {0};
+    int code = CLI_OK;
+    pr_buf_add(&e->now, pr_buf_slice(&e->old));
+    for (unsigned i = 0; code == CLI_OK && i + 1 < c->n_args; i += 2) {
+        const char *const pair[] = {c->args[i], c->args[i + 1]};
+        pr_buf_clear(&part);
+        pr_buf_wipe(&before);
+        before = e->now;
+        e->now = (struct pr_buf){0};
+        if (i > 0 && (pr_config_file_for(file, pair[0], &part) != 0 || strcmp(pr_buf_cstr(&part), e->file) != 0))
+            code = cli_fail(CLI_USAGE, "%s does not belong into %s: set it by itself", pair[0], e->file);
+        else if (edit_pair(pr_buf_slice(&before), pair, &e->now, &why) != 0)
+            code = cli_fail(CLI_USAGE, "%s", pr_buf_cstr(&why));
+    }
+    pr_buf_wipe(&before);
+    pr_buf_fini(&why);
+    pr_buf_fini(&part);
+    return code;
+}
+
 int cli_cmd_config_set(struct cli *c)
 {
     int wrong = refuse_form(c);
     if (wrong != CLI_OK)
         return wrong;
-    struct pr_buf scratch = {0}, why = {0}, part = {0};
+    struct pr_buf scratch = {0}, part = {0};
     struct edit e;
-    const char *file = c->n_args > 2 ? c->args[2] : cli_config_path(c, true, &scratch);
+    const bool names_file = c->n_args % 2 == 1;
+    const char *file = names_file ? c->args[c->n_args - 1] : cli_config_path(c, true, &scratch);
     if (file == NULL)
         return cli_fail(CLI_USAGE, "there is no configuration file yet: name one, postrider config set KEY VALUE FILE");
     bool one = pr_config_file_for(file, c->args[0], &part) == 0;
     int code = edit_open(&e, pr_buf_cstr(&part));
     if (code == CLI_OK && !one)
         code = cli_fail(CLI_USAGE, "%s is given in %s and in another file: change them with an editor", c->args[0], e.file);
-    if (code == CLI_OK && e.path == NULL && c->n_args > 2 && !is_named_yaml(file))
+    if (code == CLI_OK && e.path == NULL && names_file && !is_named_yaml(file))
         code = cli_fail(CLI_USAGE, "there is no file %s. Separate list items with commas: postrider config set %s '%s,%s'", file,
                         c->args[0], c->args[1], file);
-    if (code == CLI_OK && pr_config_edit(pr_buf_slice(&e.old), c->args[0], pr_slice_str(c->args[1]), &e.now, &why) != 0)
-        code = cli_fail(CLI_USAGE, "%s", pr_buf_cstr(&why));
+    if (code == CLI_OK)
+        code = edit_pairs(c, file, &e);
     if (code == CLI_OK)
         code = cmd_config_change_verdict(c, file, &(struct pr_conf_draft){e.file, pr_buf_slice(&e.old)},
                                          &(struct pr_conf_draft){e.file, pr_buf_slice(&e.now)});
@@ -347,17 +382,8 @@ int cli_cmd_config_set(struct cli *c)
         code = edit_write(&e);
     edit_close(&e);
     pr_buf_fini(&scratch);
-    pr_buf_fini(&why);
     pr_buf_fini(&part);
     return code;
-}
-
-/* A key that ends in [] gets a further member. */
-static int edit_pair(struct pr_slice text, const char *const *pair, struct pr_buf *out, struct pr_buf *why)
-{
-    struct pr_slice key = pr_slice_str(pair[0]), value = pr_slice_str(pair[1]);
-    return pr_slice_iends(key, PR_SLICE_LIT("[]")) ? pr_config_append(text, pr_slice_head(key, key.len - 2), value, out, why)
-                                                   : pr_config_edit(text, pair[0], value, out, why);
 }
 
 int cli_config_set_together(const struct cli *c, const char *const *pairs)
@@ -373,7 +399,8 @@ int cli_config_set_together(const struct cli *c, const char *const *pairs)
     for (const char *const *p = pairs; code == CLI_OK && *p != NULL; p += 2) {
         pr_buf_clear(&e.now);
         if (!one || edit_pair(pr_buf_slice(&e.old), p, &e.now, &why) != 0)
-            code = cli_fail(CLI_FAILED, "set %s to %s with an editor. %s", p[0], p[1], pr_buf_cstr(&why));
+            code = cli_fail(CLI_FAILED, "%s %s with an editor (%.*s). %s", strstr(p[0], "[]-") != NULL ? "remove" : "write", p[1],
+                            (int)strcspn(p[0], "-"), p[0], pr_buf_cstr(&why));
         pr_buf_clear(&e.old);
         pr_buf_add(&e.old, pr_buf_slice(&e.now));
     }
@@ -382,7 +409,8 @@ int cli_config_set_together(const struct cli *c, const char *const *pairs)
     if (code == CLI_OK)
         code = edit_write(&e);
     for (; code == CLI_OK && *pairs != NULL; pairs += 2)
-        cli_note("%s now has %s: %s", e.file, pairs[0], pairs[1]);
+        if (strstr(pairs[0], "[]-") == NULL)
+            cli_note("%s now has %s: %s", e.file, pairs[0], pairs[1]);
     pr_config_unref(after);
     edit_close(&e);
     pr_buf_fini(&scratch);

@@ -25,7 +25,7 @@
     "done_url=URL, where readers go after they have left. An empty value resets a field.\n"
     {"app", "add", "KIND [NAME]", 1, 2,
      TAKES(CLI_DOMAIN, CLI_HOSTNAME, CLI_TLS_CERT, CLI_TLS_KEY, CLI_HTTP_API, CLI_SUBMISSION, CLI_UNSUBSCRIBE,
-           CLI_LISTEN, CLI_DATA_DIR, CLI_USER),
+           CLI_LISTEN, CLI_DATA_DIR, CLI_USER, CLI_WARM_UP),
      CLI_CUSTOMERS, cli_cmd_app_add, "set up your own application, and print the lines for its configuration",
      "KIND is ghost, listmonk, discourse, django, symfony, laravel or rails; or mailgun or sendgrid "
      "for other clients.\n"

@@ -60,4 +60,4 @@ static void on_free(struct stage *s)
     pr_free(of(s));
 }
 
-const struct stage_type ing_stage_options = {STAGE_OPTIONS, on_open, ing_stage_pass, on_finish, on_free};
+const struct stage_type ing_stage_options = {STAGE_OPTIONS, on_open, NULL, on_finish, on_free};

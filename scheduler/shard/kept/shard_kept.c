@@ -6,6 +6,7 @@
 #include "common/conf/delivery/keep.h"
 #include "common/conf/delivery/transport.h"
 #include "common/mail/options.h"
+#include "common/mail/protections.h"
 #include "common/mail/suppression.h"
 #include "common/net/causes.h"
 #include "common/wire/version.h"

@@ -122,7 +122,8 @@ class Sender:
         at = at or self.m
         said = at.run(f"exec 2>&1; {line}\n{keep_token}", check=check, env=self.env).stdout
         self.env["TOKEN"] = at.read(f"{HOME}/.token")
-        if "postrider init" in line:
+        if "postrider init" in line or "postrider app add" in line:
+            self.set_up = said
             self.dns.zone("\n".join(f"{name} {rest}" for name, rest in re.findall(r"(?m)^(\S+)\. IN (.*)", said)))
         return re.sub(r"(?m)^Created symlink .*\n", "", said)
 

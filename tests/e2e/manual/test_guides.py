@@ -28,7 +28,6 @@ LEFT_OUT = {  # words of a block, and why
     "proxy_v2": "needs the proxies",
     "type: mysql": "needs the database",
     "route: mailboxes.internal": "needs the database",
-    "203.0.113.9": "needs two more machines",
     "users: /etc/postrider/users": "excludes the tables of users on its page; test_examples.py runs it",
     "rollback_to:": "only during an upgrade",
     "oauth2_file": "needs the provider; test_oauth2.py logs in to Dovecot",

@@ -3,7 +3,9 @@ away (harness/machine.py). One builds the package, the others install it. POSTRI
 CCACHE_DIR the build reads that cache."""
 import contextlib
 import glob
+import json
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -13,15 +15,19 @@ import pytest
 from harness import tls
 from harness.box import ROOT
 from harness.by_hand import FOUNDERS, Reader
-from harness.first_paths import PUBLIC, Sender
+from harness.first_day import THEIRS
+from harness.first_paths import LOG, PUBLIC, Sender
 from harness.machine import HOME, KEPT, RELEASE, Machine, lacks
 from harness.manual import block, lines, text_of
+from harness.relay_events import SendGrid
 from harness.scenes import a_list_of_readers
+from harness.sink import DEFAULT_EXTENSIONS, Sink
 from harness.wait import wait_until
 
 pytestmark = [pytest.mark.soak, pytest.mark.deadline(3600), pytest.mark.skipif(bool(lacks()), reason=str(lacks()))]
 CLONE = f"{HOME}/postrider"
 CACHE = os.environ.get("CCACHE_DIR")
+TRUSTED = "/etc/ssl/certs/ca-certificates.crt"
 GTUBE = "XJS*C4JDBQADN1.NSBN3*2IDNEN*GTUBE-STANDARD-ANTI-UBE-TEST-EMAIL*C.34X"
 VIRUS = "postrider-test-virus-signature"
 
@@ -206,55 +212,96 @@ def test_roles_as_services_and_removal(server):
     assert "users:" not in server.run(inline("install.md", "sudo ss")).stdout and os.listdir(server.root + "/var/lib/postrider/queue")
 
 
-def test_the_guides_in_their_order(package):
+@pytest.fixture
+def sender(package):
     with contextlib.ExitStack() as stack:
         machines = {name: stack.enter_context(contextlib.closing(Machine(name))) for name in (*PUBLIC, "laptop")}
         m, laptop = machines["mail1"], machines["laptop"]
         for name in PUBLIC:
             install_package(machines[name], package)
             machines[name].install("sudo apt install --no-install-recommends openssh-server")
-        apt, certbot = lines("install.md", "certonly")
-        m.install(apt)
+        m.install(lines("install.md", "certonly")[0])
         m.install(inline("first-metrics.md", "sudo apt install") + " curl")
         add_sources(laptop)
         laptop.install("sudo apt install --no-install-recommends openssh-client curl pebble")
-        sender = Sender(machines, stack)
-        wait_until(lambda: m.run("date -u +%H%M").stdout < "2245", 5000, "time before a reserve is released", poll=5)
+        yield Sender(machines, stack)
 
-        typed = [certbot, *lines("install.md", "systemctl enable"), inline("install.md", "sudo postrider doctor")]
-        for line in typed:
-            sender.type(line)
-        assert sender.findings(m) == []
-        before = sender.certificates()
-        m.run(inline("install.md", "sudo certbot renew"))
-        wait_until(lambda: not sender.certificates() & before, 120, "both ports have the new certificate", poll=1)
 
-        a_list_of_readers(sender)
-        sender.follow("first-mailing.md", done=typed)
-        link = re.search(rb"https://mail.example.com/[\w-]+", sender.sink.all()[-1].header)[0].decode()
+def test_leaving_a_hosted_service(sender, tmp_path):
+    service, (certificate, key) = SendGrid(tmp_path), tls.make(str(tmp_path), "smtp.sendgrid.net")
+    sender.dns.zone(f"smtp.sendgrid.net A {THEIRS}")
+    for m in sender.machines.values():
+        m.write(TRUSTED, m.read(TRUSTED) + pathlib.Path(certificate).read_text())
+    sender.write("relay.key", service.key_file.read_text())
+    sender.write("relay.password", "the key that may send\n")
+    sender.type(lines("install.md", "certonly")[1])
 
-        tunnel, token = lines("observing.md", "ssh -fN")
-        laptop.run(tunnel + " >/dev/null 2>&1")
-        sender.act_on_dashboard(laptop.run(token).stdout)
-        sender.configure(block("observing.md", "name: on-call"))
-        for line in lines("observing.md", "openssl rand"):
-            m.run(line)
-        sender.act_on_dashboard(m.read("/etc/postrider/on-call.token"))
-        sender.follow("first-metrics.md")
-        m.run("test -s " + inline("first-metrics.md", "/usr/share/doc/postrider/deploy/grafana"))
+    def send(to):
+        letter = {"from": {"email": "shop@example.com"}, "template_id": "d-0123", "asm": {"group_id": 7}}
+        letter["personalizations"] = [{"to": [{"email": one}], "dynamic_template_data": {"name": "Ann"}} for one in to]
+        secret = re.search(r"pr_[\w-]+", sender.set_up)[0]
+        sender.laptop.run(f"curl -sS --fail-with-body -H 'Authorization: Bearer {secret}' --json @- https://mail.example.com:8443/v3/mail/send",
+                          stdin=json.dumps(letter))
 
-        def after(line):
-            if "postrider doctor" in line:
-                found = sender.findings(machines["mail2"])
-                assert not found, found
-            if "send test" in line:  # the first machine is down
-                assert "You are unsubscribed" in laptop.run(f"curl -sS -d List-Unsubscribe=One-Click {link}").stdout
+    def after(line):
+        if "relay remove" in line:
+            for name in ("mail2", "mail3"):
+                sender.machines[name].run(f"{line} && sudo postrider config apply")
+        if "config apply" in line and not relay.all():
+            send(["ben@example.net", *(f"reader{n}@gmail.com" for n in range(100))])
+            wait_until(lambda: len(relay.all()) + len(sender.sink.all()) == 100, 120, lambda: sender.type(LOG))
+            assert relay.all() and b"Thank you, Ann." in sender.sink.all()[0].content
+            sender.publish_machines("mail2", "mail3")
+            sender.follow("three-machines.md", at=sender.laptop)
 
-        sender.publish_machines("mail2", "mail3")
-        sender.follow("three-machines.md", at=laptop, after=after)
-        assert sum(b"@gmail.com" in got.header for got in sender.sink.all()) <= 30 * len(PUBLIC)
-        for name in PUBLIC:
-            assert not machines[name].run("sudo journalctl -u postrider | grep bus_refused", check=False).stdout, name
+    offers = [*DEFAULT_EXTENSIONS, "AUTH PLAIN"]
+    with contextlib.closing(Sink(THEIRS, 587, tls=tls.server_context(certificate, key), extensions=offers)) as relay:
+        sender.follow("leaving-a-service.md", after=after)
+    send(["ben@example.net", "last@example.net"])
+    sender.sink.one("last@example.net", timeout=120)
+    assert not sender.sink.all("ben@example.net") and not relay.all("ben@example.net")
+    assert "sendgrid.net" not in sender.m.run("sudo cat /etc/postrider/postrider.yaml").stdout
+
+
+def test_the_guides_in_their_order(sender):
+    machines, m, laptop = sender.machines, sender.m, sender.laptop
+    certbot = lines("install.md", "certonly")[1]
+    wait_until(lambda: m.run("date -u +%H%M").stdout < "2245", 5000, "time before a reserve is released", poll=5)
+
+    typed = [certbot, *lines("install.md", "systemctl enable"), inline("install.md", "sudo postrider doctor")]
+    for line in typed:
+        sender.type(line)
+    assert sender.findings(m) == []
+    before = sender.certificates()
+    m.run(inline("install.md", "sudo certbot renew"))
+    wait_until(lambda: not sender.certificates() & before, 120, "both ports have the new certificate", poll=1)
+
+    a_list_of_readers(sender)
+    sender.follow("first-mailing.md", done=typed)
+    link = re.search(rb"https://mail.example.com/[\w-]+", sender.sink.all()[-1].header)[0].decode()
+
+    tunnel, token = lines("observing.md", "ssh -fN")
+    laptop.run(tunnel + " >/dev/null 2>&1")
+    sender.act_on_dashboard(laptop.run(token).stdout)
+    sender.configure(block("observing.md", "name: on-call"))
+    for line in lines("observing.md", "openssl rand"):
+        m.run(line)
+    sender.act_on_dashboard(m.read("/etc/postrider/on-call.token"))
+    sender.follow("first-metrics.md")
+    m.run("test -s " + inline("first-metrics.md", "/usr/share/doc/postrider/deploy/grafana"))
+
+    def after(line):
+        if "postrider doctor" in line:
+            found = sender.findings(machines["mail2"])
+            assert not found, found
+        if "send test" in line:  # the first machine is down
+            assert "You are unsubscribed" in laptop.run(f"curl -sS -d List-Unsubscribe=One-Click {link}").stdout
+
+    sender.publish_machines("mail2", "mail3")
+    sender.follow("three-machines.md", at=laptop, after=after)
+    assert sum(b"@gmail.com" in got.header for got in sender.sink.all()) <= 30 * len(PUBLIC)
+    for name in PUBLIC:
+        assert not machines[name].run("sudo journalctl -u postrider | grep bus_refused", check=False).stdout, name
 
 
 @pytest.mark.skipif(RELEASE != "bookworm", reason="edge.md has the settings of Dovecot 2.3")

@@ -71,6 +71,14 @@ static bool is_hostname(const char *given, const struct pr_config *config)
     return same;
 }
 
+static bool is_source(const char *given, const struct pr_config *config)
+{
+    for (size_t i = 0; i < config->n_sources; i++)
+        if (pr_slice_eq_str(pr_slice_str(config->sources[i].ipv4), given))
+            return true;
+    return false;
+}
+
 static bool is_data_dir(const char *given, const struct pr_config *config) { return is_file(given, config->data_dir); }
 
 static bool owns_data(const char *given, const struct pr_config *config)
@@ -91,6 +99,7 @@ int cli_app_check_options(const struct cli *c, const struct pr_config *config)
         {CLI_LISTEN, listens, "ingress.listeners"},
         {CLI_SUBMISSION, takes_submissions, "ingress.listeners"},
         {CLI_UNSUBSCRIBE, serves_links, "feedback.unsubscribe.address"},
+        {CLI_WARM_UP, is_source, "sources"},
         {CLI_DATA_DIR, is_data_dir, "data_dir"},
         {CLI_USER, owns_data, "the owner of data_dir"},
     };

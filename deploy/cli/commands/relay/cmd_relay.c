@@ -1,4 +1,4 @@
-/* relay add and list, and what `status` says about a relay that takes the overflow of a warm-up. */
+/* relay add, list and remove, and what `status` says about a relay that takes the overflow of a warm-up. */
 #include <stdlib.h>
 
 #include "common/base/alloc.h"
@@ -66,8 +66,7 @@ static int check_key(const struct relay *r, const char *path)
     return good ? CLI_OK : cli_fail(CLI_USAGE, "%s does not have the key of the webhook: %s", path, r->service->key);
 }
 
-/* That of the first address that warms up, or else of the first address. */
-static const char *pool_of(const struct pr_config *config)
+const char *cli_pool_of_own_sources(const struct pr_config *config)
 {
     const char *pool = NULL;
     for (const struct pr_conf_source *s = config->sources + config->n_sources; s-- > config->sources;)
@@ -89,7 +88,7 @@ static int add_source(struct relay *r, const char *webhook)
     const struct cli *c = r->c;
     struct pr_arena *a = &r->arena;
     const char *login = cli_has(c, CLI_RELAY_LOGIN) ? c->values[CLI_RELAY_LOGIN] : r->service->login;
-    const char *pool = pool_of(r->api.config);
+    const char *pool = cli_pool_of_own_sources(r->api.config);
     uint32_t cap = 0;
     if (pool == NULL)
         return cli_fail(CLI_REFUSED, "a relay joins a pool of your own addresses: first add sources and pools");
@@ -180,6 +179,57 @@ int cli_cmd_relay_add(struct cli *c)
         code = add(&r);
     if (code == CLI_OK)
         code = print(&r, adds);
+    pr_arena_fini(&r.arena);
+    cli_api_fini(&r.api);
+    return code;
+}
+
+/* A route, or another relay, may use the same login. */
+static bool has_own_login(const struct pr_config *config, const struct pr_conf_source *relay)
+{
+    bool has = false;
+    for (size_t i = 0; i < config->delivery.n_credentials; i++)
+        has = has || strcmp(config->delivery.credentials[i].next_hop, relay->via.text) == 0;
+    for (const struct pr_conf_source *s = config->sources; s < config->sources + config->n_sources; s++)
+        has = has && (s == relay || !pr_slice_eq_str(pr_slice_str(s->via.text), relay->via.text));
+    for (size_t i = 0; i < config->n_routes; i++)
+        has = has && !pr_slice_eq_str(pr_slice_str(config->routes[i].text), relay->via.text);
+    return has;
+}
+
+static int remove_source(struct relay *r, const struct pr_conf_source *relay)
+{
+    const struct {
+        bool exists;
+        const char *list, *value;
+    } places[] = {{true, "sources[]-name", relay->name},
+                  {relay->pool != NULL,
+                   pr_arena_printf(&r->arena, "pools[%s].sources[]-", relay->pool != NULL ? relay->pool : ""),
+                   relay->name},
+                  {has_own_login(r->api.config, relay), "delivery.credentials[]-next_hop", relay->via.text},
+                  {pr_config_feedback_relay(r->api.config, pr_slice_str(relay->name)) != NULL,
+                   "feedback.relays[]-source", relay->name}};
+    const char *pairs[2 * PR_ARRAY_LEN(places) + 1] = {0};
+    for (size_t i = 0, n = 0; i < PR_ARRAY_LEN(places); i++)
+        if (places[i].exists) {
+            pairs[n++] = places[i].list;
+            pairs[n++] = places[i].value;
+        }
+    PR_TRY(cli_config_set_together(r->c, pairs));
+    cli_note("%s is removed. Now run `postrider config apply`%s", relay->name,
+             r->api.config->cluster.on ? ", and repeat both on each machine" : "");
+    return CLI_OK;
+}
+
+int cli_cmd_relay_remove(struct cli *c)
+{
+    struct relay r = {.c = c};
+    int code = cli_api_init(&r.api, c);
+    const struct pr_conf_source *relay =
+        code == CLI_OK ? pr_config_pool_relay(r.api.config, pr_slice_str(c->args[0])) : NULL;
+    if (code == CLI_OK)
+        code = relay != NULL ? remove_source(&r, relay)
+                             : cli_fail(CLI_NOTHING, "there is no relay %s: see `postrider sources`", c->args[0]);
     pr_arena_fini(&r.arena);
     cli_api_fini(&r.api);
     return code;
