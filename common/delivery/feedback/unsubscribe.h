@@ -17,6 +17,8 @@
 enum { UNSUBSCRIBE_URL_MAX = 120, UNSUBSCRIBE_TOKEN_MAX = 856 };
 
 #define RECIPIENT_FIELD "X-Postrider-Recipient"
+/* By this a check knows that a link has reached our page, and was accepted. */
+#define UNSUBSCRIBE_FORM "<form method=\"post\" id=\"postrider\">"
 
 struct unsubscribe_wish {
     uint32_t shard;

@@ -67,7 +67,7 @@ static void open_link(const struct dlv_link_visit *v, const struct pr_libcurl *l
         find(v, silent ? SENDER_WARNING : SENDER_BAD,
              silent ? DLV_VISIT_UNREACHED : "serve a current, public certificate for this name, with its whole chain",
              pr_arena_printf(&arena, "%s: %s", where, lib->curl_easy_strerror(code)));
-    else if (strstr(pr_buf_cstr(&page), "value=\"One-Click\"") == NULL)
+    else if (strstr(pr_buf_cstr(&page), UNSUBSCRIBE_FORM) == NULL)
         find(v, SENDER_BAD,
              "pass this URL on to feedback.unsubscribe.address, without a redirect, and give all machines the same "
              "feedback.keys",

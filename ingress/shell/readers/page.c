@@ -6,6 +6,7 @@
 #include "common/base/embedded.h"
 #include "common/base/hex.h"
 #include "common/base/scan.h"
+#include "common/delivery/feedback/unsubscribe.h"
 #include "common/json/tree.h"
 #include "common/mail/mime/compose.h"
 #include "common/mail/suppression.h"
@@ -105,7 +106,7 @@ static void put_choice(json_t *values, const struct reader_choice *c, struct pr_
 static void put_choices(json_t *values, const struct reader_page *p, struct pr_buf *out)
 {
     bool has_left_all = p->choices[p->n - 1].left;
-    pr_buf_str(out, "<form method=\"post\">\n");
+    pr_buf_str(out, UNSUBSCRIBE_FORM "\n");
     for (size_t i = has_left_all ? p->n - 1 : 0; i < p->n; i++)
         put_choice(values, &p->choices[i], out);
     pr_buf_str(out, "</form>\n");

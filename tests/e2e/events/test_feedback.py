@@ -284,7 +284,7 @@ def test_a_link_of_its_own_stays_alone(b, fresh):
 def test_unsubscribe(b, fresh):
     path = link(sent(b, fresh, "List-Id: <news.src.example>\r\nX-Campaign: june\r\n"))
     code, page = web(b.web, "GET", path)
-    assert code == 200 and '<form method="post">' in page and fresh not in page
+    assert code == 200 and '<form method="post"' in page and fresh not in page
     assert web(b.web, "POST", path, "other=1")[0] == 400
     for wrong in (path[:-2], path[:20] + path[20:].swapcase(), "/leave/" + "A" * 5000):
         assert web(b.web, "POST", wrong, CLICK)[0] == web(b.web, "GET", wrong)[0] == 404

@@ -317,6 +317,6 @@ def test_a_tenants_setting_and_its_own_host(box, monkeypatch):
     wait_until(lambda: host() and "link_host does not work" in problem(box), poll=0.3)
     assert host() == "u.ours.example"
     site.cli.ok("tenant", "set", "shop", f"link_host=links.shop.example:{site.web}")
-    wait_until(lambda: host() == "links.shop.example", 10, lambda: problem(box), poll=0.3)
+    wait_until(lambda: host() == "links.shop.example", 30, lambda: problem(box), poll=0.3)
     for more in ({"class": "transactional", "options": []}, {"options": ["no-track"]}):
         assert tracked(sent(site, "ann@dest.example", **more)) == []

@@ -413,7 +413,7 @@ def test_control_fields_are_honoured_and_removed(site, fresh):
     extra = (
         'X-SMTPAPI: {"category": ["a", "b"],\r\n'
         ' "unique_args": {"k": "1"}, "filters": {"footer": {"settings": {"enable": 0}}}}\r\n'
-        'X-Mailgun-Tag: c\r\nx-mailgun-tag: d\r\nX-Mailgun-Variables: {"m": 2}\r\nX-Mailgun-Track: yes\r\n'
+        'X-Mailgun-Tag: c\r\nx-mailgun-tag: d\r\nX-Mailgun-Variables: {"m": 2}\r\nX-Mailgun-Track: no\r\n'
         'X-Listmonk-Campaign: 77\r\nX-Class: normal\r\n'
     )
     site.box.submit(fresh, mail(extra=extra))

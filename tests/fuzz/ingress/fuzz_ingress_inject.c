@@ -135,7 +135,7 @@ static uint64_t read_lines(const struct inject_limits *limits, struct pr_slice b
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct mail_mark_fields fields = {.n = 0};
-    const struct inject_limits limits = {1 << 20, 50, 100, &fields, {86400000, 0}, {1800000000000}, true, NULL};
+    const struct inject_limits limits = {1 << 20, 50, 100, &fields, {86400000, 0}, {1800000000000}, true, NULL, true};
     pr_mail_mark_fields_add(&fields, MAIL_FIELD_METADATA, PR_SLICE_LIT("X-M"));
     pr_mail_mark_fields_add(&fields, MAIL_MARK_CAMPAIGN, PR_SLICE_LIT("X-Job"));
     struct inject_request r;

@@ -9,7 +9,7 @@
 #include "common/delivery/feedback/unsubscribe.h"
 
 static const struct feedback_keys keys = {{{"new", 3}, {"old", 3}}, 2}, old = {{{"old", 3}}, 1};
-static const struct unsubscribe_wish ann = {3, 77, 5, MAIL_CLASS_BULK, {"shop", 4}, {"news", 4}, {"may", 3}, {"ann@dest.example", 16}, {"", 0}};
+static const struct unsubscribe_wish ann = {3, 77, 5, MAIL_CLASS_BULK, {"shop", 4}, {"news", 4}, {"may", 3}, {"ann@dest.example", 16}, {"", 0}, {"", 0}};
 
 static void expect_ann(struct pr_slice token)
 {
