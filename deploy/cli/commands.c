@@ -283,7 +283,7 @@ const struct cli_command cli_commands[] = {
      CLI_SHAPING, cli_cmd_relay_add, "keep SendGrid or Mailgun as a relay during the warm-up",
      "SERVICE is sendgrid or mailgun, and the default NAME. The relay takes what the new addresses of its pool cannot send yet,\n"
      "and reports its bounces, complaints and unsubscribes. Without --key-file, it only prints what to enter at the service.\n"},
-    {"relay", "list", "", 0, 0, NULL, CLI_SHAPING, cli_cmd_relay_list, "list the relays that report to us, with their URLs", NULL},
+    {"relay", "list", "", 0, 0, TAKES(CLI_NO_HEADERS), CLI_SHAPING, cli_cmd_relay_list, "list the relays that report to us, with their URLs", NULL},
     {"relay", "remove", "NAME", 1, 1, NULL, CLI_SHAPING, cli_cmd_relay_remove, "remove a relay, its login and its webhook from the file",
      "Its mail moves to the rest of the pool. Suspend it a few days earlier, so that its last bounces still arrive.\n"},
     {"sources", "list", "", 0, 0, TAKES(SORTED), CLI_SHAPING, cli_cmd_sources, "the same as `sources`", NULL},

@@ -5,7 +5,7 @@ import os
 import pytest
 
 from harness import power
-from harness.smtp import mail
+from harness.smtp import mail, stuff
 from harness.wait import wait_until
 
 FLOOR = 60 << 20
@@ -34,7 +34,10 @@ def fill(box, content):
             reply = c.cmd("MAIL FROM:<sender@src.example>")
             if reply.code == 250:
                 c.expect("RCPT TO:<user@dest.example>", 250)
-                reply = c.data(content)
+                reply = c.cmd("DATA")  # the space may run out at any command
+            if reply.code == 354:
+                c.send(stuff(content))
+                reply = c.reply()
             if reply.code != 250:
                 assert reply.code == 452, reply
                 return n

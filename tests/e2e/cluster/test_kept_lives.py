@@ -1,7 +1,9 @@
 """Kept mail is whole until its time, or is reported as dropped, whatever happens meanwhile."""
 
 import contextlib
+import http.client
 import random
+import re
 import shutil
 import time
 
@@ -21,6 +23,8 @@ from harness.contents import (
     wait_compressed,
 )
 from harness.customers import Customers
+from harness.feedback import events, web
+from harness.hosted import Hosted, body_of, parsed
 from harness.reload import reload
 from harness.remains import files_with
 from harness.wait import wait_until
@@ -112,6 +116,32 @@ def test_it_gives_way_on_a_filling_disk(box):
         finally:
             for process in box.processes.values():
                 process.kill()
+
+
+def test_readers_and_support_are_served_while_any_machine_is_down():
+    with contextlib.closing(Cluster("kept-any", {"keep": KEEP, "queue": {"shards": 2}})) as c:
+        site = Hosted(c)
+        c.start(config=site.config())
+        fields = b"X-Postrider-Options: view-link, track\r\nContent-Type: text/html\r\n\r\n"
+        queue_id = c.submit("ann@dest.example", BULK + fields + b'<a href="{{view_url}}">Hi</a>\r\n')
+        html = body_of(parsed(c.sink.one("ann@dest.example")), "html")
+        view, picture = (re.search(rf"/leave/{kind}\.[\w-]+", html)[0] for kind in ("view", "o"))
+        for n, name in enumerate(c.nodes, 1):
+            c.queue_empty()
+            c.kill(name)
+            c.wait_leaders()
+            wait_until(lambda: ">Hi</a>" in web(site.web, "GET", view)[1], 60)
+            for other in c.running():
+                c.admin(other).post(f"/api/v2/messages/{queue_id}/resend", {})
+            c.sink.wait("ann@dest.example", n=1 + 2 * n)
+            clock.advance(11)
+            with contextlib.closing(http.client.HTTPConnection("127.0.0.1", site.web, timeout=60)) as browser:
+                browser.request("GET", picture, headers={"User-Agent": "Firefox"})
+                assert browser.getresponse().status == 200
+            wait_until(lambda n=n: len(events(c, "opened")) == n, 60, advance=True)
+            c.run(name)
+            c.wait_ready([name])
+        assert [e["first"] for e in events(c, "opened")] == [True, False, False]
 
 
 class Life:

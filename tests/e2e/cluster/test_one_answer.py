@@ -64,6 +64,7 @@ VIEWS = {
     "listRates": lambda a: sorted(r["who"] for r in a["rates"]),
     "getFlow": lambda a: a["samples"][-1][-1],
     "getMessageContent": lambda a: a.partition("\r\n\r\n")[2],
+    "getLetter": lambda a: a["text"],
     "getConfig": lambda a: {len(n["restart"]) for n in a["nodes"]},
     "reloadConfig": lambda a: {n["ok"] for n in a["nodes"]},
     "listAudit": lambda a: {e["act"] for e in a["audit"]},
@@ -85,6 +86,7 @@ STATE = {
     "credentials": ".*Credential",
     "webhooks": ".*Webhook",
     "templates": ".*Template",
+    "lists": ".*List",
 }
 CLUSTER_ONLY = {
     "getCluster": None,
@@ -92,6 +94,7 @@ CLUSTER_ONLY = {
     "recoverShard": {"shard": 0, "dry_run": True},
     "changeJoinTokens": {"op": "revoke_token", "name": "none"},
 }
+OF_KEPT_MAIL = {"getCopy", "resendMessage"}  # test_kept_lives.py asks each node
 
 
 def creations(i):
@@ -116,6 +119,9 @@ def creations(i):
         "createTemplate": {"tenant": tenant, "text": "Hi"},
         "replaceTemplate": {"text": "Hi {{name}}"},
         "updateTemplate": {"subject": "News"},
+        "createList": {"tenant": tenant, "title": "News"},
+        "replaceList": {"title": "Offers"},
+        "updateList": {"public": True},
         "changeSuppressions": {"action": "add", "addresses": [f"{tenant}@gone.example"]},
         "createErasure": {"address": "nobody@gone.example", "tenant": tenant, "dry_run": True},
         "changeSuspension": {"action": "suspend", "destination": f"d{i}.example", "for_s": 3600},
@@ -140,7 +146,8 @@ def changes(i):
         "changeMasterKeys": {"action": "remove", "id": "0123456789abcdef"},
         "rotateDomainKey": {},
         "startBackup": {},
-        **dict.fromkeys(("deleteWebhook", "deleteTemplate", "deleteCredential", "deleteDomain", "deleteTenant")),
+        **dict.fromkeys(("deleteWebhook", "deleteTemplate", "deleteList", "deleteCredential")),
+        **dict.fromkeys(("deleteDomain", "deleteTenant")),
     }
 
 
@@ -276,7 +283,7 @@ def sites():
 
 
 def reads(site):
-    apart = {*CLUSTER_ONLY, "streamEvents"}  # test_owners.py follows the stream
+    apart = {*CLUSTER_ONLY, *OF_KEPT_MAIL, "streamEvents"}  # test_owners.py follows the stream
     return [
         name
         for name, (method, _, o) in site.table.items()
@@ -287,7 +294,8 @@ def reads(site):
 def test_no_operation_is_left_out(sites):
     one, _ = sites
     of_one_node = {name for name, (_, _, o) in one.table.items() if o["x-scope"] == "node"}
-    assert {*reads(one), *creations(0), *changes(0), *CLUSTER_ONLY, *of_one_node, "streamEvents"} == set(one.table)
+    others = {*CLUSTER_ONLY, *OF_KEPT_MAIL, *of_one_node, "streamEvents"}
+    assert {*reads(one), *creations(0), *changes(0), *others} == set(one.table)
     by_nature = {"changeBackup", "readBackup", "listInbox", "getInboxMessage"}
     assert {name for name in of_one_node if one.table[name][1].startswith("/api/")} == by_nature
 

@@ -108,7 +108,7 @@ def test_a_wrong_signature_changes_nothing_and_is_reported(site, fresh):
 
 def test_status_names_the_day(site):
     day = today() + datetime.timedelta(days=len(CALENDAR))
-    assert site.cli.json("relay", "list")["relays"] == [{"source": site.name, "service": site.name, "url": site.url}]
+    assert site.cli.json("relay", "list") == [{"source": site.name, "service": site.name, "url": site.url}]
     assert f"relay {site.name}: the warm-up no longer needs it from {day}" in site.cli.run("status").stdout
 
 

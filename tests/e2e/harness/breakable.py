@@ -59,6 +59,7 @@ def mistakes(port, path):
     route = {"routes": [{"domain": "dest.example", "via": f"[127.0.0.3]:{port}"}]}
     source = {"sources": [{"name": "out", "ipv4": "127.0.0.9"}], "pools": [{"name": "default", "sources": ["out"]}]}
     proxy = source | {"sources[].proxy": {"address": server, "protocol": "socks5"}}
+    relay = {"sources[].ipv4": None, "sources[].via": hop, "feedback.relays": [{"source": "out", "service": "mailgun"}]}
     table = {
         "tables": [{"name": "remote", "type": "http", "servers": [f"https://{server}/%s"]}],
         "rewrite.recipient_canonical": ["remote"],
@@ -112,6 +113,7 @@ def mistakes(port, path):
         "sources[].ipv6": ("2001:db8::77", source, "source out"),
         "sources[].bind_ipv4": ("192.0.2.77", source | {"sources[].ipv4": "192.0.2.78"}, "source out"),
         "sources[].via": (hop, source | {"sources[].ipv4": None}, hop),
+        "feedback.relays[].key": (secret, source | relay, path),
         "sources[].proxy.address": (server, proxy, server),
         "sources[].proxy.password": (secret, proxy | {"sources[].proxy.login": "me"}, path),
         "tables[].servers": ([f"{url}/%s"], table, "table remote"),

@@ -29,7 +29,7 @@ SHELL = ("", "console", "sh")
 ADMIN = "0123456789abcdef0123"
 # Daemons in the foreground, and what only a trial has.
 OF_THEIR_OWN = ("run", "dev", "bench", "chaos", "sink")
-STORIES = ("from-hosted.md", "tenants.md", "service/README.md", "protections.md")  # their commands build on each other
+STORIES = ("from-hosted.md", "leaving-a-service.md", "tenants.md", "service/README.md", "protections.md")  # their commands build on each other
 CONFIG = {"providers": [{"name": "google", "domains": ["gmail.com", "googlemail.com"]}],
           "sources": [{"name": "out1", "ipv4": "127.0.0.1"}], "pools": [{"name": "default", "sources": ["out1"]}],
           "tables": [{"name": "aliases", "type": "inline", "entries": ["info@example.com anna@campus.example"]}]}

@@ -484,7 +484,7 @@ def test_words_for_shells_and_man(box):
             """
         return subprocess.run(["bash", "-c", script], capture_output=True, text=True, check=True, timeout=30).stdout.split()
     assert complete("postrider que") == ["queue"]
-    assert set(complete("postrider msg re")) == {"retry", "release", "redirect", "requeue"}
+    assert set(complete("postrider msg re")) == {"retry", "release", "redirect", "requeue", "resend"}
     assert complete("postrider backoff ") == ["list", "clear", "delete", "show"] and complete("postrider reply h") == ["heard"]
     assert complete("postrider sink behave thr") == ["throttle"] and complete("postrider notes --to") == ["--top"]
     assert "--older-than" in complete("postrider queue list --ol")

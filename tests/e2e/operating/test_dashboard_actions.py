@@ -93,7 +93,8 @@ def test_a_held_message_changes_only_when_that_is_confirmed(page, shared):
     page.visit(WEB, "messages?domain=held.example", TOKEN)
     page.choose(wrong)
     page.shows("#drawer", "on hold")
-    assert page.buttons("#drawer-body") == ["Release…", "Delete…"] and not page.count("#drawer input")
+    assert page.buttons("#drawer-body") == ["Release…", "Delete…", "Show the letter"]
+    assert not page.count("#drawer input")
     page.fits("message-held")
     page.press("#drawer [data-dest=delete]")
     page.shows("#confirm", "Delete 1 message to 1 recipient?", "wrong@held.example")
@@ -378,7 +379,7 @@ def test_a_viewer_is_offered_no_changes(page, shared):
     suppress(shared, "ann@viewed.example", tenant="club")
     hooks = [{"url": "https://hooks.example/", "paused": True}]
     Customers(shared).add_tenant("stored", domains=["stored.example"], webhooks=hooks)
-    reading = {"5 min", "60 min", "Search", "Go to…", "Copy"}
+    reading = {"5 min", "60 min", "Search", "Go to…", "Copy", "Show the letter"}
     for place, text, *drawers in (
         ("", "viewed.example", "#destinations [data-dest$='viewed.example']", "#stops .link"),
         ("messages?recipient=ann@viewed.example", "Suppressed", f"[data-dest='{id_}']"),

@@ -213,7 +213,9 @@ def test_ghost_sends_a_newsletter_and_reads_its_events(site, fresh):
     for _ in range(2):  # as after a lost answer
         assert run(site, [*NODE, "newsletter"], id=first, people=members, secret=secret)["id"]
     m = parsed(all_mail(site, fresh, 699)[members[7]["address"]])
-    assert (m["To"], m["Sender"], body_of(m, "html")) == (
+    html, picture = body_of(m, "html").split("<img ")
+    assert "/leave/o." in picture
+    assert (m["To"], m["Sender"], html) == (
         members[7]["address"],
         m["From"],
         '<p style="width:100%">c7</p>',

@@ -20,7 +20,8 @@ static bool load_template(struct inject_request *r, struct pr_slice label)
 
 static void compose(json_t *request)
 {
-    const struct inject_limits limits = {SIZE_MOST, 50, 100, NULL, {86400000, 0}, {1800000000000}, true, load_template, true};
+    const struct inject_limits limits = {SIZE_MOST,       50,   100,           NULL, {86400000, 0},
+                                         {1800000000000}, true, load_template, true};
     const struct inject_stamp stamp = {limits.now, PR_SLICE_LIT("1"), PR_SLICE_LIT("mx.example")};
     struct inject_request r;
     bool ok = ing_inject_read_tree(&r, &limits, json_incref(request));

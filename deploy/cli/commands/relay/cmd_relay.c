@@ -14,7 +14,7 @@
 #include "deploy/cli/base/commands.h"
 #include "deploy/cli/base/duration.h"
 #include "deploy/cli/base/file.h"
-#include "deploy/cli/client/api.h"
+#include "deploy/cli/client/output.h"
 
 enum { KEY_MAX = 4096, DAY_MS = 24 * 3600 * 1000 };
 
@@ -237,27 +237,31 @@ int cli_cmd_relay_remove(struct cli *c)
 
 int cli_cmd_relay_list(struct cli *c)
 {
+    static const struct cli_column columns[] = {
+        {"SOURCE", "source", cli_as_text}, {"SERVICE", "service", cli_as_text}, {"URL", "url", cli_as_text}, {0}};
     struct api a = {0};
-    struct pr_buf url = {0}, lines = {0}, json = {0};
+    struct pr_buf url = {0}, out = {0};
+    json_t *rows = json_array();
     int code = cli_api_init(&a, c);
-    pr_json(&json, J_OPEN_OBJECT(NULL), J_OPEN_ARRAY("relays"));
     for (size_t i = 0; code == CLI_OK && i < a.config->feedback.n_relays; i++) {
         const struct pr_conf_feedback_relay *r = &a.config->feedback.relays[i];
         pr_buf_clear(&url);
         if (!make_url(&a.config->feedback, r->source, &url))
             code = cli_fail(CLI_FAILED, "feedback.keys cannot be read: run this as root");
-        pr_buf_printf(&lines, "%s (%s): %s\n", r->source, services[r->service].name, pr_buf_cstr(&url));
-        pr_json(&json, J_OBJECT(NULL, J_STR("source", r->source), J_STR("service", services[r->service].name),
-                                J_SLICE("url", pr_buf_slice(&url))));
+        (void)json_array_append_new(rows, json_pack("{s:s,s:s,s:s}", "source", r->source, "service",
+                                                    services[r->service].name, "url", pr_buf_cstr(&url)));
     }
-    pr_json(&json, J_CLOSE_ARRAY, J_CLOSE_OBJECT, J_END_LINE);
-    if (code == CLI_OK && lines.len == 0)
+    if (c->output != CLI_TABLE)
+        cli_dump_rows(c, rows, "source", &out);
+    else if (json_array_size(rows) > 0)
+        cli_columns_print(c, columns, rows, &out);
+    else if (code == CLI_OK)
         cli_note("no relay reports to us: see `postrider relay add`");
     if (code == CLI_OK)
-        code = cli_print(c->output == CLI_TABLE ? &lines : &json);
+        code = cli_print(&out);
+    json_decref(rows);
     pr_buf_fini(&url);
-    pr_buf_fini(&lines);
-    pr_buf_fini(&json);
+    pr_buf_fini(&out);
     cli_api_fini(&a);
     return code;
 }
