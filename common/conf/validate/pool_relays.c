@@ -29,11 +29,11 @@ static void check_relay(const struct conf_check *k, const struct pr_conf_source 
 static void check_webhook(const struct conf_check *k, const struct pr_conf_feedback_relay *r)
 {
     if (pr_config_pool_relay(k->c, pr_slice_str(r->source)) == NULL)
-        error_at(k, place(k, "feedback.relays[].source", r), "name a source that has via, or remove this entry",
-                 "there is no relay %s in sources", r->source);
+        conf_fault_at(k->report, place(k, "feedback.relays[].source", r),
+                      "name a source that has via, or remove this entry", "there is no relay %s in sources", r->source);
     else if (k->c->feedback.unsubscribe.url == NULL)
-        error_at(k, place(k, "feedback.relays[].source", r), "set feedback.unsubscribe.url and address",
-                 "the events of %s arrive at the listener for unsubscribe links, which is off", r->source);
+        conf_fault_at(k->report, place(k, "feedback.relays[].source", r), "set feedback.unsubscribe.url and address",
+                      "the events of %s arrive at the listener for unsubscribe links, which is off", r->source);
 }
 
 void pr_conf_pool_relays_check(const struct conf_check *k)

@@ -132,6 +132,7 @@ def test_readers_and_support_are_served_while_any_machine_is_down():
             c.wait_leaders()
             wait_until(lambda: ">Hi</a>" in web(site.web, "GET", view)[1], 60)
             for other in c.running():
+                wait_until(lambda o=other: c.admin(o).status_of(f"/api/v2/messages/{queue_id}") == 404, 60)
                 c.admin(other).post(f"/api/v2/messages/{queue_id}/resend", {})
             c.sink.wait("ann@dest.example", n=1 + 2 * n)
             clock.advance(11)
