@@ -2,8 +2,8 @@
  *
  * The lane wants slots x (1 + prefetch) jobs in hand, fewer when the rate is low or the lane is full. A quick host takes these sooner
  * than a shard can commit others; then it wants as many as the host has taken in the last PACE_MS. It divides them among the shards that
- * ask, by weight. Seats left over go to the shards served least so far, so with one slot and many shards they take turns. A shard may send
- * in all, since its term began:
+ * ask, by weight. Seats left over go first to the shards that have mail, and of those to the ones served least so far,
+ * so with one slot and many shards they take turns. A shard may send in all, since its term began:
  *   allowed = received + max(0, share - in hand)
  * The number is absolute, so a lost or repeated message does no harm. While there are slots it never decreases: when a share moves to another
  * shard, that takes effect as the first one uses up its credit. A demand stays valid until the next one from that
@@ -195,12 +195,17 @@ static bool asks(const struct dlv_account *a, pr_mono now)
            (a->backlog > 0 || a->in_hand > 0 || pr_mono_since(now, a->asked) < DEMAND_STICKY_MS);
 }
 
-static void sort_by_served(struct dlv_account **list, size_t n)
+static bool comes_first(const struct dlv_account *a, const struct dlv_account *b)
+{
+    return (a->backlog > 0) != (b->backlog > 0) ? a->backlog > 0 : a->served < b->served;
+}
+
+static void sort_for_seats(struct dlv_account **list, size_t n)
 {
     for (size_t i = 1; i < n; i++) {
         struct dlv_account *a = list[i];
         size_t at = i;
-        for (; at > 0 && list[at - 1]->served > a->served; at--)
+        for (; at > 0 && comes_first(a, list[at - 1]); at--)
             list[at] = list[at - 1];
         list[at] = a;
     }
@@ -224,7 +229,7 @@ static void share_out(struct dlv_account **list, size_t n, uint32_t total)
         list[i]->share = (uint32_t)((uint64_t)total * list[i]->weight / weights);
         given += list[i]->share;
     }
-    sort_by_served(list, n);
+    sort_for_seats(list, n);
     for (size_t i = 0; i < n && given < total; i++, given++)
         list[i]->share++;
     for (size_t i = 0; i < n && total > 0; i++)

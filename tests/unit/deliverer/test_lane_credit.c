@@ -63,6 +63,31 @@ static uint64_t latest_credit(struct world *w, uint64_t allowed)
     return allowed;
 }
 
+/* The others have had mail a moment ago, so they still have a share. */
+static void test_a_shard_with_mail_does_not_wait_for_idle_shards(void **state)
+{
+    (void)state;
+    for (uint32_t n = 2; n <= 8; n++) {
+        struct world w;
+        struct dlv_credit c;
+        shards_up(&w, n, 1, NULL);
+        while (dlv_lane_next_credit(w.lane, &c))
+            continue;
+        for (uint32_t s = 0; s < n; s++)
+            dlv_lane_demand(w.lane, s, 5, DEST, POOL, s == n - 1 ? 1000 : 0, 1, w.now);
+        for (uint64_t allowed = 0, sent = 0; sent < 20; sent++) {
+            turn(&w);
+            while (dlv_lane_next_credit(w.lane, &c))
+                allowed = c.shard == n - 1 ? c.jobs_allowed : allowed;
+            assert_true(allowed > sent);
+            struct dlv_job *job = job_send(&w, n - 1, 5);
+            turn(&w);
+            job_finish(&w, job);
+        }
+        world_end(&w);
+    }
+}
+
 static void test_stranded_connections_use_neither_slots_nor_credit(void **state)
 {
     struct world w;
@@ -297,6 +322,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_more_shards_than_slots_take_turns),
+        cmocka_unit_test(test_a_shard_with_mail_does_not_wait_for_idle_shards),
         cmocka_unit_test(test_weights),
         cmocka_unit_test(test_other_mail_cannot_take_the_last_place_of_transactional_mail),
         cmocka_unit_test(test_that_place_is_not_renewed_for_ever),
