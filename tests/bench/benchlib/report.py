@@ -193,7 +193,8 @@ def conditions_of(runs):
     each = lambda text: " and ".join(sorted({text(r) for r in runs}))
     postfix = each(lambda r: f", Postfix {r['postfix']}") if any(r["peer"].startswith("postfix") for r in runs) else ""
     others = "".join(sorted({f", {r['peer_version']}" for r in runs if r.get("peer_version")}))
-    return f"{each(lambda r: r['version'])}{postfix}{others}; {each(lambda r: r['machine'])}; queues on {each(lambda r: FILE_SYSTEMS[r['fs']])}."
+    ours = " and ".join(sorted({r["version"] for r in [r for r in runs if r["peer"].startswith("postrider")] or runs}))
+    return f"{ours}{postfix}{others}; {each(lambda r: r['machine'])}; queues on {each(lambda r: FILE_SYSTEMS[r['fs']])}."
 
 
 def mailing_table(lines, rows):
