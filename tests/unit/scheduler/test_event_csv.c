@@ -52,7 +52,7 @@ static void check_line(const struct event *e, const char *column, struct pr_buf 
 static void check_text(enum mail_event kind, struct pr_slice s, struct pr_buf *ret_rcpt)
 {
     const struct mail_envelope v = {.sender = s, .envid = s, .tenant = s, .campaign = s, .pool = s, .helo = s, .client_address = s, .protocol = s, .message_id = s,
-                                    .data = {s, s}};
+                                    .data = {.metadata = s, .tags = s}};
     const struct event e = {.number = 1, .time_ms = 1, .kind = kind, .msg_id = s.len % 2, .envelope = &v, .recipient = s, .orcpt = s,
                             .code = s.len % 2 == 0 ? 550 : 0, .enhanced = s, .diagnostic = s, .remote = s, .reason = s,
                             .source = s, .local = s};
