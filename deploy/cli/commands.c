@@ -286,7 +286,6 @@ const struct cli_command cli_commands[] = {
     {"relay", "list", "", 0, 0, TAKES(CLI_NO_HEADERS), CLI_SHAPING, cli_cmd_relay_list, "list the relays that report to us, with their URLs", NULL},
     {"relay", "remove", "NAME", 1, 1, NULL, CLI_SHAPING, cli_cmd_relay_remove, "remove a relay, its login and its webhook from the file",
      "Its mail moves to the rest of the pool. Suspend it a few days earlier, so that its last bounces still arrive.\n"},
-    {"sources", "list", "", 0, 0, TAKES(SORTED), CLI_SHAPING, cli_cmd_sources, "the same as `sources`", NULL},
     {"sources", "add", "ADDRESS [PRIVATE]", 1, 2, NULL, CLI_SHAPING, cli_cmd_sources_add, "add an IPv4 address to the file and the pool, to be warmed up from today",
      "Behind NAT, PRIVATE is the machine's own address. Run `postrider config apply` afterwards.\n"},
     {"sources", "suspend", "SOURCE", 1, 1, TAKES(SUSPEND), CLI_SHAPING, cli_cmd_suspend, "pause sending from a source IP",

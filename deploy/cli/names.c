@@ -38,6 +38,7 @@ static const struct {
     {"queue", "show", "msg", "get"},
     {"rates", "delete", "rates", "reset"},
     {"rates", "list", "rates", NULL},
+    {"relay", "delete", "relay", "remove"},
     {"reply", "forget", "backoff", "clear"},
     {"reply", "heard", "backoff", "list"},
     {"secrets", "delete", "secrets", "remove"},
