@@ -24,7 +24,7 @@ RECEIVERS_SPEED, PROPERTIES_BYTES = 20, 16384
 @contextlib.contextmanager
 def node(folder: Path) -> Iterator[Sender]:
     folder.mkdir()
-    sender = Sender(folder, 1)
+    sender = Sender(folder, nodes=1, articles=20)
     try:
         yield sender
     finally:
