@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""pictures.py [DIR]: makes the pictures of the dashboard anew (default docs), from five minutes of mail in a cluster of three
+"""pictures.py [DIR]: makes the pictures of the dashboard anew (default docs/images), from five minutes of mail in a cluster of three
 whose destinations are of all kinds. Look at them before they are committed. POSTRIDER_BIN chooses the programs."""
 import os
 import random
@@ -67,7 +67,7 @@ def send(c, until):
 
 
 def main():
-    out = sys.argv[1] if len(sys.argv) > 1 else f"{ROOT}/docs"
+    out = sys.argv[1] if len(sys.argv) > 1 else f"{ROOT}/docs/images"
     c = Own("pictures", CONFIG)
     browser = Browser(TOKEN)
     try:
