@@ -23,7 +23,7 @@
 #define ANY_ARGS 100000
 
 #define RECALLS "Deliverers give back the messages that they have not begun to send.\n"
-#define SELECTOR "Select messages by id, by filters or with --all, as in `msg retry`.\n"
+#define SELECTOR "Select messages as in `msg retry`.\n"
 
 const char *const cli_group_titles[CLI_UNLISTED] = {
     [CLI_SETUP] = "Running and configuring",
@@ -111,13 +111,10 @@ const struct cli_command cli_commands[] = {
      "Refreshes every two seconds until Ctrl-C. With --once it prints once and exits.\n"},
     {"doctor", NULL, "[DIR]", 0, 1, TAKES(CLI_DOMAIN, CLI_TO, CLI_FROM, CLI_SOURCE, CLI_DNS, CLI_NO_HEADERS), CLI_MONITOR, cli_cmd_doctor,
      "diagnose this machine or a sending domain; create a support bundle",
-     "Checks this machine and prints advice on the configuration, schedulers, ports, disk, clock, DNS, reverse DNS of source\n"
-     "IPs, limits and keys. Exit code 1: it found a problem.\n"
-     "It includes the problems of the running daemons, `config check`, `config diff`, and back-offs with the command that\n"
-     "ends them. With the rehearsal, it opens an unsubscribe link and offers a bounce at their public addresses.\n"
-     "It rehearses a delivery to --to, or to delivery.rehearse_to, through the real route: from each source and address\n"
-     "family, or only from --source. It stops after RCPT, so no message is sent. The sender is --from, or else an address in\n"
-     "the domain that dkim.keys signs for; that domain is checked as with --domain. Run it where a deliverer runs.\n"
+     "Checks the configuration, the running daemons, ports, disk, clock, DNS, keys and back-offs, and prints advice.\n"
+     "Exit code 1: it found a problem. Run it where a deliverer runs.\n"
+     "It rehearses a delivery to --to, or to delivery.rehearse_to, from each source or only from --source, and stops after\n"
+     "RCPT, so no message is sent. It also opens an unsubscribe link and offers a bounce at their public addresses.\n"
      "With DIR it also writes a support bundle to DIR and DIR.tar.gz: versions, settings without secrets, status, cluster,\n"
      "destinations, metrics, recent events and log lines. The bundle contains addresses but no message content; review it\n"
      "before you share it.\n"
@@ -160,9 +157,8 @@ const struct cli_command cli_commands[] = {
     {"msg", "find", "[ADDRESS]", 0, 1, TAKES(LISTING, CLI_SORT_BY, CLI_RECIPIENT, CLI_DOMAIN, CLI_SENDER,
      CLI_MESSAGE_ID, CLI_TENANT, CLI_CAMPAIGN, CLI_SINCE, CLI_UNTIL, CLI_OUTCOME), CLI_QUEUE, cli_cmd_msg_find,
      "search queued and delivered mail by address, Message-ID or campaign",
-     "With ADDRESS, lists the queued, finished and refused mail to that recipient, and its suppressions. That needs\n"
-     "events.enabled; events.subjects adds the subjects.\n"
-     "Otherwise, searches the event log, if it is enabled, and the in-memory history (admin.history).\n"
+     "With ADDRESS, lists the queued, finished and refused mail to that recipient, and its suppressions.\n"
+     "Otherwise, searches the event log and the in-memory history (admin.history).\n"
      "The newest mail comes first. All options must match. A search for an alias also finds mail to its members.\n"
      "`msg trace` shows a message's full history.\n"
      "Exit code 3: nothing was found.\n"},
@@ -350,7 +346,7 @@ const struct cli_command cli_commands[] = {
      CLI_SENDING_DOMAIN, CLI_CLASS, CLI_FAILURE, CLI_PATTERN, CLI_UNTIL, CLI_NEWEST_FIRST,
      CLI_POSITION, CLI_SINCE, CLI_FOLLOW, CLI_COUNTED), CLI_EVENTS, cli_cmd_events_list,
      "print the event log, oldest first",
-     "Needs events.enabled. Starts with the oldest retained event, or with --follow from now. Times are UTC. -o jsonl prints\n"
+     "Starts with the oldest retained event, or with --follow from now. Times are UTC. -o jsonl prints\n"
      "events as consumers receive them; -o json adds the position to resume from.\n"
      "--domain is the recipient's domain. --newest-first leaves out events that belong to no message.\n"
      "Exits with 7 if the list may not be whole: a shard does not answer, or the log has dropped a part of the period or\n"
@@ -359,7 +355,7 @@ const struct cli_command cli_commands[] = {
      "Use -o jsonl for programs. Stops after --limit events, after --timeout, or on Ctrl-C.\n"},
     {"stats", NULL, "", 0, 0, TAKES(OF_STATS, CLI_DOMAIN, CLI_CLASS, CLI_BY, CLI_STEP, CLI_SORT_BY, CLI_MACHINES),
      CLI_MONITOR, cli_cmd_stats, "show delivery statistics by provider, tenant, campaign or source",
-     "Needs statistics.enabled. Covers the last 24 hours, or up to 13 months with --since. The sparkline shows delivered\n"
+     "Covers the last 24 hours, or up to 13 months with --since. The sparkline shows delivered\n"
      "mail, or the figure given to --sort-by, like deferred or complained. P95 is the time to delivery. Groups beyond --limit\n"
      "are summed as (other). -o wide shows all figures; -o csv is for spreadsheets.\n"},
     {"stats", "refusals", "", 0, 0, TAKES(OF_STATS), CLI_MONITOR, cli_cmd_stats_refusals, "list the most frequent replies that deferred or bounced mail",
@@ -373,12 +369,12 @@ const struct cli_command cli_commands[] = {
      "PLACE is oldest, now, an age such as 2h, or a position as shown by `postrider consumers`. The old position is printed\n"
      "so that you can return to it.\n"},
     {"audit", NULL, "", 0, 0, TAKES(LISTING), CLI_EVENTS, cli_cmd_audit, "show the recipient balance and recent changes by operators",
-     "Shows `audit balance` if the event log is enabled, then the cluster's audit log: one line for each action, with who took\n"
+     "Shows `audit balance`, then the cluster's audit log: one line for each action, with who took\n"
      "it and why, newest first. Exits with 7 if lines may be missing, as while most schedulers are down.\n"},
     {"audit", "balance", "", 0, 0, TAKES(TABLE, CLI_TENANT), CLI_EVENTS, cli_cmd_audit_balance,
      "account for every accepted recipient, per tenant",
-     "At any moment, accepted = delivered + bounced + expired + deleted + waiting. Needs the event log (events.enabled) and\n"
-     "counts only mail accepted since it was enabled.\n"
+     "At any moment, accepted = delivered + bounced + expired + deleted + waiting.\n"
+     "It counts the mail accepted since the event log began.\n"
      "Exit code 1: the figures do not balance.\n"},
     {"dkim", "new", "[FILE]", 0, 1, TAKES(CLI_DOMAIN, CLI_SELECTOR, CLI_TYPE, CLI_BITS,
      CLI_USER), CLI_SECURITY, cli_cmd_dkim_new, "generate a DKIM key and print its DNS record",

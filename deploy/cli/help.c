@@ -1,4 +1,4 @@
-/* help.c - help at every level and the command reference, from the table of commands. */
+/* help.c - help at every level, from the table of commands. */
 #include <stdio.h>
 #include <string.h>
 
@@ -65,7 +65,7 @@ static void summary_line(size_t i, struct pr_buf *out)
     pr_buf_fini(&text);
 }
 
-static void option_name(const struct cli_option_info *o, struct pr_buf *out)
+void cli_option_name(const struct cli_option_info *o, struct pr_buf *out)
 {
     if (o->letter != 0)
         pr_buf_printf(out, "-%c, ", o->letter);
@@ -75,7 +75,7 @@ static void option_name(const struct cli_option_info *o, struct pr_buf *out)
 static void option_line(const struct cli_command *cmd, size_t option, struct pr_buf *out)
 {
     struct pr_buf name = {0};
-    option_name(&cli_options[option], &name);
+    cli_option_name(&cli_options[option], &name);
     two_columns(&name, cli_option_help(cmd, option), out);
 }
 
@@ -88,8 +88,8 @@ void cli_help_aliases(const struct cli_command *cmd, struct pr_buf *out)
     }
 }
 
-static const char exit_codes[] = "0 ok, 1 failed, 2 usage, 3 nothing matched, 4 refused, 5 unavailable (try again),\n"
-                                 "6 authentication, 7 partly done, 124 timeout";
+const char cli_exit_codes[] = "0 ok, 1 failed, 2 usage, 3 nothing matched, 4 refused, 5 unavailable (try again),\n"
+                              "6 authentication, 7 partly done, 124 timeout";
 
 static void command_help(const struct cli_command *cmd, struct pr_buf *out)
 {
@@ -136,7 +136,7 @@ static void overview(struct pr_buf *out)
     pr_buf_str(out, "\nOptions of all commands:\n");
     for (unsigned i = CLI_HELP; i <= CLI_TIMEOUT_OPT; i++)
         option_line(NULL, i, out);
-    pr_buf_printf(out, "\nExit codes: %s\n", exit_codes);
+    pr_buf_printf(out, "\nExit codes: %s\n", cli_exit_codes);
 }
 
 void cli_help_common(struct pr_buf *out)
@@ -163,60 +163,6 @@ bool cli_help(const char *noun, const char *verb, struct pr_buf *out)
     else
         return verb == NULL && noun_help(noun, out);
     return true;
-}
-
-/* Indented lines of the details become a code block. */
-static void reference_entry(const struct cli_command *cmd, struct pr_buf *out)
-{
-    pr_buf_printf(out, "\n### %s%s%s\n\n", CLI_NAME_ARG(cmd));
-    pr_buf_printf(out, "%c%s.\n", cmd->summary[0] - 'a' + 'A', cmd->summary + 1);
-    bool in_block = false;
-    for (struct pr_slice rest = pr_slice_str(cmd->details == NULL ? "" : cmd->details); rest.len > 0;) {
-        struct pr_slice line = pr_slice_cut(rest, '\n', &rest);
-        bool indented = line.len > 0 && line.ptr[0] == ' ';
-        pr_buf_printf(out, "%s%.*s\n", indented == in_block ? "" : indented ? "\n```\n" : "```\n\n", PR_SLICE_ARG(line));
-        in_block = indented;
-    }
-    cli_help_aliases(cmd, out);
-    bool has_args = cmd->args[0] != '\0';
-    if (has_args)
-        pr_buf_printf(out, "\nTakes `%s`", cmd->args);
-    const char *before = has_args ? ", " : "\nTakes ";
-    for (unsigned i = 0; i < CLI_OPTION_NR; i++)
-        if (cli_takes(cmd, i)) {
-            pr_buf_printf(out, "%s`--%s`", before, cli_options[i].name);
-            before = ", ";
-        }
-    pr_buf_str(out, has_args || cmd->options != NULL ? ".\n" : "");
-    for (unsigned i = 0; i < CLI_OPTION_NR; i++)
-        if (cli_has_own_help(cmd, i))
-            pr_buf_printf(out, "\n`--%s`: %s.\n", cli_options[i].name, cli_option_help(cmd, i));
-}
-
-int cli_cmd_help_reference(struct cli *c)
-{
-    (void)c;
-    struct pr_buf b = {0};
-    pr_buf_printf(&b,
-                  "# Command reference\n\n<!-- Generated from deploy/cli/commands.c by docs/tools/generate.sh. -->\n\n"
-                  "Data goes to standard output, messages to standard error. [Options](#options) may appear anywhere on the line;\n"
-                  "every command takes `--help`, `--config`, `--output` and `--timeout`. Each entry ends with its arguments and other options, if any.\n\n"
-                  "Exit codes, unless a command says otherwise: %s.\n",
-                  exit_codes);
-    for (enum cli_group g = 0; g < CLI_UNLISTED; g++) {
-        pr_buf_printf(&b, "\n## %s\n", cli_group_titles[g]);
-        for (size_t i = 0; i < cli_n_commands; i++)
-            if (cli_commands[i].group == g)
-                reference_entry(&cli_commands[i], &b);
-    }
-    pr_buf_str(&b, "\n## Options\n\nThese meanings apply unless the entry of a command gives another.\n\n"
-                   "| option | meaning |\n|---|---|\n");
-    for (unsigned i = 0; i < CLI_OPTION_NR; i++) {
-        pr_buf_str(&b, "| `");
-        option_name(&cli_options[i], &b);
-        pr_buf_printf(&b, "` | %s |\n", cli_options[i].help);
-    }
-    return cli_print(&b);
 }
 
 int cli_cmd_help(struct cli *c)

@@ -35,5 +35,9 @@ const char *cli_option_help(const struct cli_command *cmd, size_t option);
 bool cli_has_own_help(const struct cli_command *cmd, size_t option);
 /* Appends a line for each alias of the command. */
 void cli_help_aliases(const struct cli_command *cmd, struct pr_buf *out);
+/* Appends "-c, --config FILE". */
+void cli_option_name(const struct cli_option_info *o, struct pr_buf *out);
+
+extern const char cli_exit_codes[];
 
 #endif
