@@ -21,7 +21,7 @@
              "records, or else opportunistic; dane-only: no mail to hosts without such records."},
     {.path = "delivery.dane_unsigned_mx", .type = CONF_BOOL, FIELD(delivery.dane_unsigned_mx), .def = "false",
      .help = "In mode dane, use the TLSA records of a signed host even if the domain's MX records are unsigned, unless the domain enforces "
-             "MTA-STS (Postfix: smtp_tls_dane_insecure_mx_policy = dane)."},
+             "MTA-STS."},
     {.path = "delivery.tls_ca_file", .type = CONF_PATH, FIELD(delivery.tls_ca_file), .def_help = "the system's",
      .help = "PEM file with the trusted certificate authorities."},
     {.path = "delivery.tls_ca_dir", .type = CONF_PATH, FIELD(delivery.tls_ca_dir),
@@ -32,7 +32,7 @@
     {.path = "delivery.tls_key", .type = CONF_PATH, FIELD(delivery.tls_key),
      .help = "PEM file: its private key."},
     {.path = "delivery.tls_ciphers", .type = CONF_STRING, FIELD(delivery.tls_ciphers), .max = 4000, .def_help = "OpenSSL's",
-     .help = "OpenSSL cipher list for TLS 1.2, like HIGH:!SHA1 (Postfix: smtp_tls_ciphers, smtp_tls_exclude_ciphers)."},
+     .help = "OpenSSL cipher list for TLS 1.2, like HIGH:!SHA1."},
     {.path = "delivery.tls_mandatory_ciphers", .type = CONF_STRING, FIELD(delivery.tls_mandatory_ciphers), .max = 4000, .def_help = "delivery.tls_ciphers",
      .help = "The same where TLS is mandatory (Postfix: smtp_tls_mandatory_ciphers)."},
     {.path = "delivery.tls_curves", .type = CONF_STRING, FIELD(delivery.tls_curves), .max = 4000, .def_help = "OpenSSL's",
@@ -120,7 +120,8 @@
     {.path = "delivery.when_blocked_after", .type = CONF_DURATION, FIELD(delivery.blocked_after_ms), .def = "10m", MS, .max = 7 * DAY,
      .help = "How long all sources must have been refused before mail goes to when_blocked."},
     {.path = "delivery.connections", .type = CONF_UINT, FIELD(delivery.connections_max), .def = "500", .flags = CONF_F_AUTO, .min = 1,
-     .max = 100000, .help = "Limit on this deliverer's active and opening connections; idle ones do not count. auto: as many as its "
+     .max = 100000, .def_help = "auto, or 500 if connections is fixed",
+     .help = "Limit on this deliverer's active and opening connections; idle ones do not count. auto: as many as its "
              "memory and open files allow."},
     {.path = "delivery.refused_networks", .type = CONF_CIDR, .flags = CONF_F_LIST,
      FIELDS(delivery.refused_networks, delivery.n_refused_networks),

@@ -51,7 +51,7 @@
     {.path = "ingress.listeners[].tls.max_version", .type = CONF_ENUM, .flags = CONF_F_RARE, LISTENER(tls_1_2), .def = "TLSv1.3", .choices = "TLSv1.3|TLSv1.2",
      .help = "Maximum TLS version."},
     {.path = "ingress.listeners[].tls.ciphers", .type = CONF_STRING, LISTENER(tls_ciphers), .max = 4000, .def_help = "OpenSSL's",
-     .help = "OpenSSL cipher list for TLS 1.2, like HIGH:!SHA1 (Postfix: smtpd_tls_ciphers, smtpd_tls_exclude_ciphers)."},
+     .help = "OpenSSL cipher list for TLS 1.2, like HIGH:!SHA1."},
     {.path = "ingress.listeners[].tls.cipher_order", .type = CONF_ENUM, .flags = CONF_F_RARE, LISTENER(tls_client_order), .def = "server", .choices = "server|client",
      .help = "Whose preference selects the cipher (Postfix: tls_preempt_cipherlist)."},
     {.path = "ingress.listeners[].tls.curves", .type = CONF_STRING, LISTENER(tls_curves), .max = 4000, .def_help = "OpenSSL's",
@@ -188,7 +188,7 @@
     {.path = "ingress.auth.users", .type = CONF_PATH, FIELD(ingress.auth.users),
      .help = "File of users, made by `postrider passwd`. A changed file is reloaded."},
     {.path = "ingress.auth.dovecot", .type = CONF_HOSTPORT, FIELD(ingress.auth.dovecot),
-     .help = "Dovecot's auth-client socket, instead of users (Postfix: smtpd_sasl_type=dovecot, smtpd_sasl_path). Over TCP the "
+     .help = "Dovecot's auth-client socket, instead of users. Over TCP the "
              "passwords are not encrypted, so the address must not be public."},
     {.path = "ingress.auth.tables", .type = CONF_STRING, .flags = CONF_F_LIST,
      FIELDS(ingress.auth.tables, ingress.auth.n_tables), .max = 64, .def_help = "none",
@@ -280,7 +280,7 @@
      .help = "Their mail takes the route for this name, which need not be a real domain (Postfix: virtual_transport)."},
     {.path = "ingress.own_recipients", .type = CONF_STRING, .flags = CONF_F_LIST,
      FIELDS(ingress.own_recipients, ingress.n_own_recipients), .max = 64, .def = "",
-     .help = "Tables of the users of own_domains (Postfix: local_recipient_maps, virtual_mailbox_maps). An unlisted recipient without "
+     .help = "Tables of the users of own_domains. An unlisted recipient without "
              "an alias gets 550 5.1.1. Keys: user@example.com, user, or @example.com for a "
              "whole domain. Values are ignored."},
     {.path = "ingress.relay_recipients", .type = CONF_STRING, .flags = CONF_F_LIST,
@@ -313,7 +313,7 @@
      .help = "Sender in MAIL; \"\": the null sender (Postfix: address_verify_sender). Mail to this address is always accepted, because the "
              "next hop may verify it in turn."},
     {.path = "ingress.callouts.wait", .type = CONF_DURATION, FIELD(ingress.callouts.wait_ms), .def = "6s", MS, .min = 100, .max = 25000,
-     .help = "How long a client waits for an answer (Postfix: address_verify_poll_count times address_verify_poll_delay). After it, rules defer "
+     .help = "How long a client waits for an answer. After it, rules defer "
              "with 450, and recipients of our own domains are accepted."},
     {.path = "ingress.callouts.positive_refresh", .type = CONF_DURATION, FIELD(ingress.callouts.positive_refresh_ms), .def = "7d", MS,
      .min = 1000, .max = 400 * DAY, .help = "Age at which an existing address is verified again. Mail for it is accepted meanwhile."},

@@ -1,6 +1,6 @@
 /* items_milters.inc - programs that judge and change incoming mail; part of items_ingress.inc. */
     {.path = "ingress.milters", .type = CONF_ENTRIES, FIELDS(ingress.milters, ingress.n_milters), .max = 16,
-     .help = "Mail filters such as rspamd and opendkim, asked in this order (Postfix: smtpd_milters, non_smtpd_milters)."},
+     .help = "Mail filters such as rspamd and opendkim, asked in this order."},
     {.path = "ingress.milters[].name", .type = CONF_STRING, .flags = CONF_F_KEY, MILTER(name), .max = 32,
      .help = "Names the milter in logs and metrics."},
     {.path = "ingress.milters[].address", .type = CONF_STRING, .flags = CONF_F_REQUIRED, MILTER(address), .max = 300,

@@ -174,7 +174,7 @@
      .help = "Directory for relative paths in these tables, as in lmtp:unix:private/dovecot-lmtp (Postfix: queue_directory)."},
 
     {.path = "connections", .type = CONF_ENUM, FIELD(auto_connections), .def = "auto", .choices = "fixed|auto",
-     .help = "The default of limits[].connections and delivery.connections. fixed: 20 and 500. auto: both are auto."},
+     .help = "Chooses the defaults of limits[].connections and delivery.connections."},
     {.path = "limits", .type = CONF_ENTRIES, FIELDS(limits, n_limits), .max = 20000,
      .help = "Cluster-wide limits for a destination. The most specific entry applies; unset values come from \"*\"."},
     {.path = "limits[].destination", .type = CONF_DEST, .flags = CONF_F_KEY | CONF_F_MX, LIMIT(destination),
@@ -182,6 +182,7 @@
              "the same mail exchangers share these limits. With such an entry a provider's name covers all its domains. transport:NAME: "
              "each domain or next hop of that transport, separately from other mail to it."},
     {.path = "limits[].connections", .type = CONF_UINT, LIMIT(connections), .def = "20", .min = 1, .max = 10000, .flags = CONF_F_AUTO,
+     .def_help = "auto, or 20 if connections is fixed",
      .help = "Maximum number of simultaneous connections. auto: 50 for each source at a provider and 20 for each source at other mail "
              "exchangers, or connections_per_source if that is set; 20 in all at a next hop."},
     {.path = "limits[].messages_per_connection", .type = CONF_UINT, LIMIT(messages_per_connection), .def = "100",

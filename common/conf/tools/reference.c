@@ -61,7 +61,7 @@ static void type_cell(const struct conf_item *item, struct pr_buf *out)
 static void default_cell(const struct conf_item *item, struct pr_buf *out)
 {
     if (item->def_help != NULL) {
-        cell(out, item->def_help);
+        cell(out, strcmp(item->def_help, "none") == 0 ? "" : item->def_help);
     } else if (conf_item_is_required(item)) {
         pr_buf_str(out, "required");
     } else if (item->def != NULL && item->def[0] != '\0') {
