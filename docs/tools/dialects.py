@@ -11,7 +11,7 @@ HEAD = """# Options of Mailgun and SendGrid
 <!-- made by generate.sh -->
 
 [Applications switch](../start/from-hosted.md) to these calls. An option that is refused, or not listed, gets a 400 that names it;
-by SMTP, 550. A refused option passes if it is empty or switched off. `*` stands for any ending.
+by SMTP, 550. A refused option passes if it is empty or switched off. `*` stands for any other ending.
 See also the [limits](limits.md#mail-by-http).
 
 The subject and header fields may be folded, and may have encoded words (RFC 2047). Postrider composes the message itself, so it ignores
@@ -43,12 +43,12 @@ def main() -> None:
     rows = ROW.findall(TABLE.read_text(encoding="utf-8"))
     print(HEAD)
     for service, calls in CALLS.items():
-        names: dict[tuple[bool, str, str], list[str]] = {}
+        names: dict[tuple[str, str], list[str]] = {}
         for dialect, name, treatment, note in rows:
             if dialect == service.upper() and treatment != "GROUP":
-                names.setdefault((name.startswith("X-"), treatment.lower(), note), []).append(f"`{name}`")
+                names.setdefault((treatment.lower(), note), []).append(f"`{name}`")
         print(f"\n## {service}\n\n{calls}\n\n| option or header field | is | note |\n|---|---|---|")
-        for (_, treatment, note), group in names.items():
+        for (treatment, note), group in names.items():
             print(f"| {', '.join(group)} | {treatment} | {note[:1].upper()}{note[1:]} |")
 
 

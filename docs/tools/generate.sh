@@ -30,10 +30,12 @@ join_rows() {
                 if (match(note, /^(Not needed|Not supported|Always on|Cannot be changed): /)) {
                     why = substr(note, 1, RLENGTH - 2); note = substr(note, RLENGTH + 1)
                 }
-                rows[why] = rows[why] "\n| " names[order[i]] " | " note
+                if (why == "Not needed") needless = needless (needless == "" ? "" : ", ") names[order[i]]
+                else rows[why] = rows[why] "\n| " names[order[i]] " | " note
             }
-            n = split("Always on,Cannot be changed,Not needed,Not supported,Others without a setting", titles, ",")
+            n = split("Always on,Cannot be changed,Not supported,Others without a setting", titles, ",")
             for (i = 1; i <= n; i++) print "\n## " titles[i] "\n\n| Postfix | note |\n|---|---|" rows[titles[i]]
+            print "\n## Not needed\n\n`postrider config explain NAME` says why for each of these: " needless "."
         }'
 }
 { echo "$text"; echo; "$postrider" config explain | join_rows; } >"${out:-reference}/postfix-parameters.md.new"
