@@ -173,7 +173,8 @@ def submission(box, page, *words):
 def test_users_in_a_file(box):
     page = Page("submission.md", box)
     box.overrides = {"ingress": {"auth": {"users": box.dir + "/users"}}}
-    add, verify, delete = page.block("passwd verify").splitlines()
+    box.write_config()
+    add, verify, delete = (f"postrider passwd {verb} alice@example.com" for verb in ("set", "verify", "delete"))
     page.type(add, input="words\n"), page.type(verify, input="words\n")
     session = submission(box, page, "sender_login:")
     with session() as c:

@@ -13,7 +13,7 @@ from harness import netns, tls
 from harness.box import merge
 from harness.cli import Cli
 from harness.clock import today
-from harness.manual import block
+from harness.manual import block, shows
 from harness.postfix import Postfix
 from harness.published import World
 from harness.sink import Hold
@@ -78,7 +78,7 @@ def test_first_day_of_a_warm_up(box):
 
     def said():
         return "NEW SOURCE" + Cli(box).ok("sources").split("NEW SOURCE")[1]
-    wait_until(lambda: said() == printed, 30, said, poll=0.2)
+    wait_until(lambda: shows(printed, said()), 30, said, poll=0.2)
 
 
 def test_a_tenant_at_its_limit(box):
