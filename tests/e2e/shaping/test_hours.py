@@ -224,7 +224,7 @@ def test_a_restore_has_hours_that_were_set_after_the_backup(box):
     wait_restorable(box)
     box.stop()
     shutil.rmtree(box.config["data_dir"])
-    campaign.cli.ok("restore", "--new-cluster", "--user", "nobody")
+    campaign.cli.ok("restore", "--new-cluster")
     start_at(box, at(1, "22:00"))
     campaign.cli.ok("dest", "resume", "*")
     nothing_leaves_until(box, time.time() + 10)
