@@ -133,6 +133,8 @@ static void on_replica(struct bus_server *b, uint32_t shard)
     size_t it = 0;
     for (struct lane *l; (l = pr_map_next(&b->by_routing, &it, NULL)) != NULL;)
         sched_bus_tell_shard(b, shard, l, SHARD_POST_LANE_UP);
+    sched_bus_shards_absent(b, shard, false);
+    sched_bus_hello_ok_to_all(b); /* a sole voter may lead already */
 }
 
 /* Only homes have a gate and count rates. */
@@ -209,6 +211,7 @@ static void on_post(struct pr_worker *w, void *posted, void *data)
         on_replica(b, p->shard);
         break;
     case BUS_POST_REPLICA_GONE:
+        sched_bus_shards_absent(b, p->shard, true);
         p->state = (struct wire_shard_state){.shard = p->shard};
         on_state(b, p);
         break;

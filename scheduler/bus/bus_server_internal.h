@@ -126,6 +126,7 @@ bool sched_bus_shards_note(struct bus_server *b, const struct bus_post *state);
 void sched_bus_shards_describe(struct bus_server *b, const struct lane *to, struct wire_hello_ok *h);
 /* Takes the item. Answers in place of a replica that is not here. */
 void sched_bus_to_shard(struct bus_server *b, uint32_t shard, struct sched_shard_post *item);
+void sched_bus_shards_absent(struct bus_server *b, uint32_t shard, bool absent);
 void sched_bus_tell_shard(struct bus_server *b, uint32_t shard, const struct lane *l, enum shard_post_kind kind);
 void sched_bus_tell_shards(struct bus_server *b, const struct lane *l, enum shard_post_kind kind);
 

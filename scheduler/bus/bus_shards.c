@@ -8,6 +8,7 @@ _Static_assert((int)WIRE_SHARDS_MAX == (int)PR_BITS_MAX, "sets of shards");
 struct bus_shards {
     struct wire_shard_state of[WIRE_SHARDS_MAX], told[WIRE_SHARDS_MAX];
     struct pr_bits led;
+    struct pr_bits absent; /* gone, or started and not yet told of the lanes */
     struct wire_layout layout; /* the newest that a replica has reported */
     struct wire_customers_state customers;
     char zone[WIRE_ZONE_MAX + 1];
@@ -59,15 +60,20 @@ bool sched_bus_shards_note(struct bus_server *b, const struct bus_post *state)
            was.closed != s->closed || was.packs != s->packs || customers;
 }
 
-/* Until the shards accept posts, no lane is told that they lead. Otherwise messages for them would be lost, and the
- * senders would wait for an answer until they time out. */
+void sched_bus_shards_absent(struct bus_server *b, uint32_t shard, bool absent)
+{
+    (absent ? pr_bits_add : pr_bits_remove)(&b->shards->absent, shard);
+}
+
+/* Until a shard accepts posts and knows the lanes, none is told that it leads. Otherwise messages for it would be lost:
+ * an ingress would wait until it times out, and a deliverer, whose inventory comes only once, would get no slots. */
 void sched_bus_shards_describe(struct bus_server *b, const struct lane *to, struct wire_hello_ok *h)
 {
     struct bus_shards *t = b->shards;
     h->shards = t->told;
     h->n_shards = b->n_homes;
     for (uint32_t s = 0; s < b->n_homes; s++)
-        t->told[s] = b->open ? t->of[s] : (struct wire_shard_state){.shard = s};
+        t->told[s] = b->open && !pr_bits_has(&t->absent, s) ? t->of[s] : (struct wire_shard_state){.shard = s};
     if (to == NULL || !b->open)
         return;
     h->zone = pr_slice_str(t->zone);
@@ -75,7 +81,8 @@ void sched_bus_shards_describe(struct bus_server *b, const struct lane *to, stru
     h->customers = t->customers;
     h->further = t->told + b->n_homes;
     for (uint32_t s = b->n_homes; (s = pr_bits_next(&t->led, s)) < WIRE_SHARDS_MAX; s++)
-        h->further[h->n_further++] = t->of[s];
+        if (!pr_bits_has(&t->absent, s))
+            h->further[h->n_further++] = t->of[s];
 }
 
 /* ---- posts to shards ---- */

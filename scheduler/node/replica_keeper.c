@@ -200,6 +200,7 @@ static bool start_new(struct replica_keeper *k)
             continue;
         }
         ids[s] = k->held.ids[s] = wanted(k, s);
+        sched_node_tell_bus(k->n, BUS_POST_REPLICA_GONE, s);
         any = true;
     }
     if (!any || !save(k))

@@ -82,7 +82,7 @@ enum bus_post_kind {
     BUS_POST_SHARDS, /* `shard` is the number of homes; sent before the first replica starts */
     BUS_POST_OPEN, /* the shards are running: from now on they hear of lanes and get messages */
     BUS_POST_REPLICA,      /* that of `shard` has started after OPEN and accepts posts */
-    BUS_POST_REPLICA_GONE, /* that of `shard` has stopped for good */
+    BUS_POST_REPLICA_GONE, /* that of `shard` has stopped for good, or is about to start */
     BUS_POST_STATE,
     BUS_POST_LEAD,
     BUS_POST_CONFIG,

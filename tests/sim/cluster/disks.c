@@ -23,6 +23,8 @@ static void await_write(struct world *w)
 {
     uint64_t slow = w->running->slow_disk_us;
     pass_us(slow > 0 ? between(w, slow / 10, slow) : between(w, 150, 2500));
+    if (w->running->disk_stutters && between(w, 1, 20) == 1)
+        pass_ms(100);
     while (w->us < w->running->disk_hangs_us)
         pass_ms(100);
 }

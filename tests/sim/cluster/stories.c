@@ -124,6 +124,14 @@ static void lost_majority(struct world *w)
     command(w, 0, "dest resume fast.test");
 }
 
+/* The recovered shards start together, and the first leads long before the last is open. */
+static void uneven_recovery(struct world *w)
+{
+    w->procs[0].disk_stutters = true;
+    lost_majority(w);
+    w->procs[0].disk_stutters = false;
+}
+
 /* The backup has mail that the journal knows to be delivered, and mail that is still to be sent. */
 static void restore(struct world *w)
 {
@@ -462,6 +470,7 @@ static const struct story {
     {"slow-follower", slow_follower, 3, 3, NULL},
     {"late-deliverer", late_deliverer, 3, 1, NULL},
     {"late-inventory", late_inventory, 3, 1, NULL},
+    {"uneven-recovery", uneven_recovery, 3, 3, NULL},
 };
 const size_t n_stories = PR_ARRAY_LEN(stories);
 

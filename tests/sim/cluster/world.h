@@ -70,6 +70,7 @@ struct proc {
     int exit_code, output;
     enum disk_space disk;
     uint64_t slow_disk_us; /* longest time of one write; 0: as usual */
+    bool disk_stutters;    /* one write in twenty takes 100 ms longer */
     uint64_t disk_hangs_us; /* no write ends before this time */
     struct stalls {
         uint64_t for_us, every_us, until_us;
