@@ -8,7 +8,7 @@ _Static_assert((int)WIRE_SHARDS_MAX == (int)PR_BITS_MAX, "sets of shards");
 struct bus_shards {
     struct wire_shard_state of[WIRE_SHARDS_MAX], told[WIRE_SHARDS_MAX];
     struct pr_bits led;
-    struct pr_bits absent; /* gone, or started and not yet told of the lanes */
+    struct pr_bits absent;     /* gone, or started and not yet told of the lanes */
     struct wire_layout layout; /* the newest that a replica has reported */
     struct wire_customers_state customers;
     char zone[WIRE_ZONE_MAX + 1];
