@@ -152,7 +152,7 @@ def entries(known: dict[str, dict[str, str]]) -> list[str]:
     groups: dict[int, list[str]] = {}
     for most, path in found:
         groups.setdefault(most, []).append(f"`{path}`")
-    return ["", "| lists | most entries |", "|---|---|", *(f"| {', '.join(sorted(groups[n]))} | {n:,} |" for n in sorted(groups))]
+    return ["", "| lists | refused above |", "|---|---|", *(f"| {', '.join(sorted(groups[n]))} | {n:,} entries |" for n in sorted(groups))]
 
 
 def main() -> None:

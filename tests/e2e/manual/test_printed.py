@@ -13,7 +13,7 @@ from harness import netns, tls
 from harness.box import merge
 from harness.cli import Cli
 from harness.clock import today
-from harness.manual import block, shows
+from harness.manual import block
 from harness.postfix import Postfix
 from harness.published import World
 from harness.sink import Hold
@@ -56,7 +56,9 @@ def test_what_you_see(box):
 
 
 def test_first_day_of_a_warm_up(box):
-    printed = block("sources.md", "NEW SOURCE")
+    left_out = "".join(f"out3        {provider:<12}    1      50     0  more, if another 25 are accepted\n"
+                       for provider in ("outlook", "microsoft365", "yahoo", "apple", "orange"))
+    printed = block("sources.md", "NEW SOURCE").replace("...\n", left_out)
     refusal = printed.split("because of: ")[1].strip()
     settings = block("sources.md", "warmup: {start").replace("2027-01-04", f"'{today()}'")
     box.dns.mx("bigmail.example", (10, "mx.dest.example"))
@@ -78,7 +80,7 @@ def test_first_day_of_a_warm_up(box):
 
     def said():
         return "NEW SOURCE" + Cli(box).ok("sources").split("NEW SOURCE")[1]
-    wait_until(lambda: shows(printed, said()), 30, said, poll=0.2)
+    wait_until(lambda: said() == printed, 30, said, poll=0.2)
 
 
 def test_a_tenant_at_its_limit(box):
