@@ -221,10 +221,11 @@ static bool note_deferral(struct dlv_job *job, const struct dlv_reply *r, pr_mon
     bool volume = dlv_dest_means_volume(job->dest, r->cause, now), paced = job->dest->rate.count != 0;
     bool repeated = job->refusals.counted, in_a_row = p->deferring > 0;
     /* Busy mailboxes defer retries while new mail passes, and greylisting does the opposite. */
-    bool comparable = r->retried == p->retry_passed || (volume && (r->before_rcpt || !r->retried));
+    bool of_host = volume && (r->before_rcpt || !r->retried);
+    bool comparable = r->retried == p->retry_passed || of_host;
     bool counts = !repeated && !r->uncounted && r->cause != REFUSAL_MESSAGE && comparable;
     /* A second turn counts too, if other mail shows that the recipient is not the cause. */
-    bool adds = repeated && volume && (paced || p->deferring > 1);
+    bool adds = repeated && of_host && (paced || p->deferring > 1);
     if (counts || adds)
         dlv_dest_error(job->dest, r->text);
     if (adds)

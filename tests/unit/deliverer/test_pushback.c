@@ -191,6 +191,28 @@ static void test_a_second_turn_under_a_rate_counts_too(void **state)
     world_end(&w);
 }
 
+/* Or else two busy mailboxes in a row would pause the source. */
+static void test_the_second_turn_of_a_retry_counts_only_before_rcpt(void **state)
+{
+    (void)state;
+    for (uint32_t before_rcpt = 0; before_rcpt < 2; before_rcpt++) {
+        struct world w;
+        struct dlv_reply r = {DLV_SIGN_DELIVERED, REFUSAL_VOLUME, TEXT, mail(1, USUAL, 0), .retried = true};
+        dlv_record_fini(&record);
+        begin_paced(&w);
+        assert_false(answer(&w, started(&w), r));
+        pass(&w, 500);
+        r.sign = DLV_SIGN_DEFERRED;
+        r.before_rcpt = before_rcpt;
+        struct dlv_job *job = started(&w);
+        assert_true(answer(&w, job, r));
+        pass(&w, 500);
+        assert_false(answer(&w, job, r));
+        assert_int_equal(told(&w).throttled, 1 + before_rcpt);
+        world_end(&w);
+    }
+}
+
 static void test_a_retry_under_a_rate_gets_two_more_turns(void **state)
 {
     struct world w;
@@ -537,6 +559,7 @@ int main(void)
         TEST(test_a_connection_that_is_deferred_at_mail_is_not_accepted_yet),
         TEST(test_a_busy_mailbox_counts_once_and_its_retries_never),
         TEST(test_a_second_turn_under_a_rate_counts_too),
+        TEST(test_the_second_turn_of_a_retry_counts_only_before_rcpt),
         TEST(test_a_retry_under_a_rate_gets_two_more_turns),
         TEST(test_early_retries_need_a_working_host_and_end),
         TEST(test_a_second_turn_tells_a_limit_from_greylisting),
