@@ -15,7 +15,7 @@ from harness.cluster import Cluster
 from harness.customers import Customers
 from harness.earlier_release import earlier_release
 from harness.previous import OLD
-from harness.remains import files_with
+from harness.remains import NEXT_PURGE_S, files_with
 from harness.wait import holds, wait_until
 
 pytestmark = pytest.mark.deadline(400)
@@ -153,8 +153,11 @@ def test_erasures_and_deletions_reach_it(c):
     assert str(before).lower().count("zelda@") == 3 and "yorick@" in str(before)
     customers.do("POST", "erasures", {"address": "zelda@dest.example"})
     customers.do("DELETE", "tenants/shop", cascade="true", mail="delete")
-    done = ["done", "done"]
-    wait_until(lambda: [e["state"] for e in cli.json("erasure", "list")] == done, 200, "erased", poll=1, advance=True)
+
+    def states():
+        return [e["state"] for e in cli.json("erasure", "list")]
+
+    wait_until(lambda: states() == ["done", "done"], NEXT_PURGE_S, states, poll=5, advance=True)
     after = lines(c.admin())
     assert len(after) == len(before) + 2 and "stays@dest.example" in str(after)
     for word in ("zelda", "yorick"):
