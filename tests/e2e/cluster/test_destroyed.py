@@ -86,7 +86,8 @@ def test_all_machines_are_destroyed(c):
     waiting = {name: queue(c, f"{name}@slow.example") for name in ("leaver", "kept", "early")}
     first.cli.ok("backup", "now", "--rescue")  # runs on this machine, which has started alone
     c.start_load()
-    follow(c.machines[-1], "backup list")
+    for command in ("now", "list", "verify"):
+        c.machines[-1].cli.ok("backup", command)
 
     assert web(c.links, "POST", link, CLICK)[0] == 200
     Customers(c).delete("credentials", revoked["id"])

@@ -28,6 +28,12 @@ def block(page, words):
     return found
 
 
+def inline(page, begin):
+    """The one command within the text that begins so."""
+    found, = {" ".join(c.split()) for c in re.findall(f"`({re.escape(begin)}[^`]*)`", text_of(page))}
+    return found
+
+
 def typed(text):
     """The commands of a block, without comments; where there is a prompt, without what they print."""
     found = text.replace("\\\n", " ").splitlines()

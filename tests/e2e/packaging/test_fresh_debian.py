@@ -18,7 +18,7 @@ from harness.by_hand import FOUNDERS, Reader
 from harness.first_day import THEIRS
 from harness.first_paths import LOG, PUBLIC, Sender
 from harness.machine import HOME, KEPT, RELEASE, Machine, lacks
-from harness.manual import block, lines, text_of
+from harness.manual import block, inline, lines, text_of
 from harness.relay_events import SendGrid
 from harness.scenes import a_list_of_readers
 from harness.sink import DEFAULT_EXTENSIONS, Sink
@@ -30,12 +30,6 @@ CACHE = os.environ.get("CCACHE_DIR")
 TRUSTED = "/etc/ssl/certs/ca-certificates.crt"
 GTUBE = "XJS*C4JDBQADN1.NSBN3*2IDNEN*GTUBE-STANDARD-ANTI-UBE-TEST-EMAIL*C.34X"
 VIRUS = "postrider-test-virus-signature"
-
-
-def inline(page, begin):
-    """The one command within the text that begins so."""
-    found, = {" ".join(c.split()) for c in re.findall(f"`({re.escape(begin)}[^`]*)`", text_of(page))}
-    return found
 
 
 def eventually(m, line, words, **kw):

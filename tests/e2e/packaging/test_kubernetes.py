@@ -23,7 +23,7 @@ from harness.admin import Admin
 from harness.box import ROOT, VERSION, program
 from harness.chart import HELMS
 from harness.kubernetes import ADDRESS, KEPT, REGISTRY, ZONE, Node, debian, lacks
-from harness.manual import block, blocks_of, lines, shows, steps, text_of
+from harness.manual import block, blocks_of, inline, lines, shows, steps, text_of
 from harness.released import RELEASES, unpack_sources
 from harness.sink import Sink
 from harness.smtp import Smtp, mail
@@ -39,12 +39,6 @@ POSTRIDER = "kubectl postrider -n mail"
 
 def printed(words):
     return [line.replace("REGISTRY", REGISTRY) for line in lines(PAGE, words)]
-
-
-def inline(begin):
-    """The one command within the text that begins so."""
-    found, = {" ".join(c.split()) for c in re.findall(f"`({re.escape(begin)}[^`]*)`", text_of(PAGE))}
-    return found
 
 
 class Reader:
@@ -247,7 +241,7 @@ def test_begin(reader, installed):
     reader.send()
     reader.is_whole(3)
     assert {m["zone"] for m in reader.cluster()["members"]} == {ZONE}
-    for line in (inline(f"{POSTRIDER} status"), inline(f"{KUBECTL} exec postrider-scheduler-0 -- postrider status")):
+    for line in (inline(PAGE, f"{POSTRIDER} status"), inline(PAGE, f"{KUBECTL} exec postrider-scheduler-0 -- postrider status")):
         assert reader.run(line).stderr == ""
     assert "good     listener" in reader.run(f"{POSTRIDER} doctor", check=False).stdout
     alias, = (line for line in lines("observing.md", "alias prod") if line.startswith("alias lab"))
@@ -289,7 +283,7 @@ def test_submission_and_signatures(reader):
     reader.set("ingress.usersSecret", "users")
     reader.upgrade()
     reader.run(printed("create namespace")[2])
-    assert "2026-11._domainkey.example.com" in reader.run(inline(f"{KUBECTL} exec postrider-scheduler-0 -- postrider dkim")).stdout
+    assert "2026-11._domainkey.example.com" in reader.run(inline(PAGE, f"{KUBECTL} exec postrider-scheduler-0 -- postrider dkim")).stdout
     with wait_until(lambda: reader.smtp(587), 120, "port 587", poll=1) as c:
         c.starttls()
         c.ehlo()
@@ -314,7 +308,7 @@ def test_the_job_refuses_a_wrong_configuration(reader):
     r = reader.upgrade("--set config.ingress.trusted_networks={10.0.0.0/33}", check=False)
     assert r.returncode != 0 and reader.get("configmap postrider")["data"] == before
     assert "10.0.0.0/33" in r.stdout + r.stderr or reader.run("helm version --short").stdout.startswith("v3")
-    assert "10.0.0.0/33" in reader.run(inline(f"{KUBECTL} logs job/postrider-upgrade")).stdout
+    assert "10.0.0.0/33" in reader.run(inline(PAGE, f"{KUBECTL} logs job/postrider-upgrade")).stdout
 
 
 def test_a_scheduler_goes(reader):
@@ -425,7 +419,7 @@ def test_runbook_the_last_volume_is_given_up(reader, installed):
     records = reader.dkim_records()
     reader.lose_volumes(0, 1)
     reader.until(f"{KUBECTL} wait --for=jsonpath={{.status.phase}}=Running pod/postrider-scheduler-0 pod/postrider-scheduler-1")
-    reader.run(inline(f"{POSTRIDER} --pod postrider-scheduler-2 backup now"))
+    reader.run(inline(PAGE, f"{POSTRIDER} --pod postrider-scheduler-2 backup now"))
     for line in printed("delete pvc -l"):
         reader.run(line)
     restore(reader)
@@ -441,7 +435,7 @@ def test_runbook_only_the_backup_and_the_secret_are_left(reader, installed):
     reader.run("kubectl delete namespace mail && kubectl create namespace mail")
     reader.offer_dovecot()
     reader.node.share("mail", "backups")
-    reader.run(inline(f"{KUBECTL} create -f") + "".join(f" -f {name}.yaml" for name in theirs))
+    reader.run(inline(PAGE, f"{KUBECTL} create -f") + "".join(f" -f {name}.yaml" for name in theirs))
     restore(reader)
     assert reader.dkim_records() == records != []
 
@@ -544,7 +538,7 @@ def test_released_goes_back_upgrades_and_restores_from_its_cron_job(reader):
     for line in re.sub(r"\|\n", "|", "\n".join(printed("create job last") + printed("delete pvc -l"))).splitlines():
         reader.run(line)
     install, rollout, _, resume = printed("backup.restore=true")
-    for line in (f"{install} {inline('--set scheduler.replicas')}", rollout, inline(f"{POSTRIDER} secrets import"), resume):
+    for line in (f"{install} {inline(PAGE, '--set scheduler.replicas')}", rollout, inline(PAGE, f"{POSTRIDER} secrets import"), resume):
         reader.run(line)
     reader.upgrade()
     reader.is_whole(3)
@@ -628,7 +622,7 @@ def test_git_each_revision_applies_its_tenants(reader):
 
     reader.set("customers.tenants", [])
     assert git.upgrade(check=False).returncode != 0 and git.rate_for(made) == "100/min"
-    said = reader.run(inline(f"{KUBECTL} logs job/postrider-customers").replace("-n mail", "-n git")).stdout
+    said = reader.run(inline(PAGE, f"{KUBECTL} logs job/postrider-customers").replace("-n mail", "-n git")).stdout
     assert "wiki/app" in said and "customers.allowDelete" in said
     reader.set("customers.allowDelete", True)
     git.upgrade()
@@ -668,5 +662,5 @@ def test_kustomize(reader):
     reader.node.write("home/overlay/kustomization.yaml", {"resources": ["../kustomize/one-node"],
                                                           "images": [{"name": "postrider", "newName": f"{REGISTRY}/postrider"}]})
     reader.run(printed("--skip-tests")[0])
-    reader.run(f"cp -r deploy/kustomize . && {inline('kubectl apply -k')} --dry-run=server && kubectl apply -k overlay")
+    reader.run(f"cp -r deploy/kustomize . && {inline(PAGE, 'kubectl apply -k')} --dry-run=server && kubectl apply -k overlay")
     reader.run("kubectl -n postrider wait --for=condition=Available --timeout 10m deployment --all && kubectl postrider -n postrider status")
