@@ -283,6 +283,9 @@ foreach(name ${every_test})
     if(TARGET ${name} AND NOT "slow" IN_LIST labels)
         add_dependencies(quick_tests ${name})
     endif()
+    if(POSTRIDER_SANITIZE AND "slow" IN_LIST labels) # some compute for over three minutes there, on half a core
+        set_tests_properties(${name} PROPERTIES TIMEOUT 1200)
+    endif()
 endforeach()
 
 # The loaders of tests/bench.

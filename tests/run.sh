@@ -5,7 +5,7 @@
 #   (no option)   the quick tests on the release build, without third-party servers: at most 8 minutes on two cores
 #   --ci [PART]   compiles every test. Adds the linters, one part of the slow tests, and under ASan and UBSan the quick
 #                 C tests and the end-to-end tests that fit into 30 minutes. The commit chooses the part, or PART does
-#   --all         the linters and every test, with the sanitizers and an upgrade from the previous release: over an hour
+#   --all         the linters and every test, with the sanitizers and an upgrade from the previous release: two hours
 #   --soak        --all, with longer kill and load tests, fresh Debian machines and Kubernetes
 #   --pauses      stalls the daemons' event loops at random, to find tests that race
 #   --no-install  the packages are there already
