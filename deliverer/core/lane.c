@@ -101,12 +101,13 @@ void dlv_lane_released(struct dlv_lane *l, uint32_t shard, uint64_t term)
         s->released = true;
 }
 
-/* A shard without a leader is worth waiting for only if it has lately had mail for this lane. */
+/* A shard without a leader is worth waiting for only if it has lately had mail for this lane, or is being handed over.
+ * Without a goodbye, its next gate would keep the lane's slots free until their lease ends. */
 bool dlv_lane_may_leave(const struct dlv_lane *l)
 {
     for (unsigned i = 0; i < l->shards_end; i++) {
         const struct dlv_shard *s = l->shards[i];
-        if (s != NULL && !s->released && (s->led || s->n_accounts > 0 || !pr_list_empty(&s->jobs)))
+        if (s != NULL && !s->released && (s->led || s->moves || s->n_accounts > 0 || !pr_list_empty(&s->jobs)))
             return false;
     }
     return !dlv_gates_have_lent(l);
@@ -115,10 +116,14 @@ bool dlv_lane_may_leave(const struct dlv_lane *l)
 void dlv_lane_lost(struct dlv_lane *l, uint32_t node)
 {
     for (unsigned i = 0; i < l->shards_end; i++) {
-        if (l->shards[i] == NULL || !l->shards[i]->led || l->shards[i]->node != node)
+        struct dlv_shard *s = l->shards[i];
+        if (s == NULL || s->node != node)
             continue;
-        dlv_shard_unled(l, l->shards[i]);
-        dlv_credit_begin(l, l->shards[i]);
+        if (s->led) {
+            dlv_shard_unled(l, s);
+            dlv_credit_begin(l, s);
+        }
+        s->moves = false;
     }
 }
 

@@ -50,6 +50,7 @@ struct dlv_shard {
     bool led;      /* its leader has spoken to this lane in this term */
     bool silent;   /* the leader has not spoken for self_ms */
     bool released; /* a leader has answered the goodbye */
+    bool moves;    /* its leader has stepped down during our stop, and is still connected */
     pr_mono contact;
     uint64_t retry_ms;
     size_t n_accounts;

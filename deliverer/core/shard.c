@@ -82,6 +82,7 @@ static void mark_spoken(struct dlv_shard *s, pr_mono now)
 
 void dlv_shard_unled(struct dlv_lane *l, struct dlv_shard *s)
 {
+    s->moves = s->moves || (s->led && l->drained);
     s->led = false;
     dlv_lane_gate_lost(l, s->number);
 }

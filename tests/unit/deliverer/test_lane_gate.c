@@ -49,6 +49,25 @@ static void test_a_lane_leaves_when_the_gate_has_its_slots(void **state)
     world_end(&w);
 }
 
+static void test_a_lane_waits_for_a_hand_over_but_not_for_a_lost_node(void **state)
+{
+    struct world w;
+    (void)state;
+    world_open(&w, 0);
+    (void)dlv_lane_hears(w.lane, 7, 1, 5, true, w.now);
+    dlv_lane_drain(w.lane);
+    turn(&w);
+    dlv_lane_released(w.lane, 0, 5);
+    ask_gate(&w);
+    grant(&w, 0);
+    renew(&w);
+    (void)dlv_lane_hears(w.lane, 7, 1, 5, false, w.now);
+    assert_false(dlv_lane_may_leave(w.lane));
+    dlv_lane_lost(w.lane, 7);
+    assert_true(dlv_lane_may_leave(w.lane));
+    world_end(&w);
+}
+
 static void test_end_of_the_lease(void **state)
 {
     struct world w;
@@ -640,6 +659,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_deadline_counts_from_sending),
         cmocka_unit_test(test_a_lane_leaves_when_the_gate_has_its_slots),
+        cmocka_unit_test(test_a_lane_waits_for_a_hand_over_but_not_for_a_lost_node),
         cmocka_unit_test(test_end_of_the_lease),
         cmocka_unit_test(test_shrink_is_acknowledged_when_it_is_true),
         cmocka_unit_test(test_old_grants_are_ignored),
