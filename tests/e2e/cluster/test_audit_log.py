@@ -15,10 +15,11 @@ from harness.cluster import Cluster
 from harness.customers import Customers
 from harness.earlier_release import earlier_release
 from harness.previous import OLD
-from harness.remains import NEXT_PURGE_S, files_with
+from harness.remains import files_with
 from harness.wait import holds, wait_until
 
 pytestmark = pytest.mark.deadline(400)
+NEXT_PURGE_S = 60 + 50 * 10  # a replica rests 50 times as long as its last purge took, which is seconds on busy cores
 CONFIG = {
     "queue": {"shards": 3, "retry": ["1h"]},
     "suppression": {"enabled": True},

@@ -99,7 +99,7 @@ def test_wiped_disk_is_replaced(cluster):
     cluster.run(victim)
     wait_until(lambda: all(any(p["name"] == victim for p in cluster.cluster(n)["pending"]) for n in ("queue-1", "queue-3")), 30,
                "it asks for a place")
-    wait_until(lambda: cluster.admin(victim).status_of("/readyz") == 503, 30, "it listens, and is not ready")
+    assert wait_until(lambda: cluster.admin(victim).status_of("/readyz"), 30, "it listens") == 503
     wait_until(lambda: cluster.edit("replace", victim), 20, "replaced")
     cluster.wait_ready([victim])
 

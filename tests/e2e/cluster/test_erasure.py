@@ -14,7 +14,7 @@ from harness.cluster import Cluster
 from harness.contents import attachment, newsletter, noise, wait_compressed
 from harness.customers import Customers
 from harness.ports import free_port
-from harness.remains import NEXT_PURGE_S, files_with
+from harness.remains import files_with
 from harness.sink import Hold
 from harness.wait import wait_until
 
@@ -79,7 +79,7 @@ def wait_state(box, order, state, **more):
         assert now == {**now, "state": state, **more}
         return now
 
-    return wait_until(reached, NEXT_PURGE_S, state, poll=1, advance=True)
+    return wait_until(reached, 200, state, poll=1, advance=True)
 
 
 def deliver_the_rest(box, *suspended):

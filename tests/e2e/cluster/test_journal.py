@@ -17,7 +17,6 @@ from harness.campaigns import Campaign
 from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.customers import Customers
-from harness.remains import NEXT_PURGE_S
 from harness.wait import holds, stays, wait_until
 
 pytestmark = pytest.mark.deadline(400)
@@ -209,7 +208,9 @@ def test_absent_storage_and_new_leaders_leave_no_gap(boxes):
         assert customers.call("GET", f"credentials/{revoked}")[0] == 404
         assert {s["destination"] for s in new.api.get("/api/v1/suspensions")["suspensions"]} == {"*", "after.example"}
 
-    wait_until(lambda: customers.get("erasures", order["id"])["state"] == "done", NEXT_PURGE_S, poll=1, advance=True)
+    wait_until(
+        lambda: customers.get("erasures", order["id"])["state"] == "done", 200, "erased again", poll=1, advance=True
+    )
     Cli(new).ok("msg", "retry", "--all", "--yes")
     stays(lambda: not new.sink.all(), 3, "delivery is paused")
     Cli(new).ok("dest", "resume", "*")

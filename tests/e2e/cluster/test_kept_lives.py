@@ -26,7 +26,7 @@ from harness.customers import Customers
 from harness.feedback import events, web
 from harness.hosted import Hosted, body_of, parsed
 from harness.reload import reload
-from harness.remains import NEXT_PURGE_S, files_with
+from harness.remains import files_with
 from harness.wait import wait_until
 
 pytestmark = pytest.mark.deadline(400)
@@ -70,7 +70,7 @@ def test_it_outlives_its_dictionarys_reader_and_the_disk(box):
     box.queue_empty()
     assert totals(box)["kept_bytes"] < 3 * len(mailing.contents[dictionary])
     state = erase(box, dictionary)
-    wait_until(lambda: state() == "done", NEXT_PURGE_S, poll=1, advance=True)
+    wait_until(lambda: state() == "done", 200, poll=1, advance=True)
     assert not files_with(dictionary, box.config["data_dir"])
     assert_whole(box, mailing, but=[dictionary])
 

@@ -12,7 +12,6 @@ ZSTD.ZSTD_findFrameCompressedSize.restype = ZSTD.ZSTD_decompress_usingDict.resty
 ZSTD.ZSTD_findFrameCompressedSize.argtypes = [BYTES, SIZE]
 ZSTD.ZSTD_decompress_usingDict.argtypes = [ctypes.c_void_p, *[BYTES, SIZE] * 3]
 CONTEXT, CHUNK = ZSTD.ZSTD_createDCtx(), 1 << 19
-NEXT_PURGE_S = 60 + 50 * 10  # a replica rests 50 times as long as its last purge took, which is seconds on busy cores
 TABLE_MAGIC = bytes.fromhex("f7cff485b741e288")
 
 
