@@ -457,6 +457,14 @@ void pr_remote_ask(struct remote *r, struct remote_inbox *b, uint64_t id, struct
     }
 }
 
+/* A thread that is busy in a library cannot report in time, though an earlier attempt may have found the cause. */
+void pr_remote_why_late(struct remote *r, struct pr_buf *out)
+{
+    (void)pthread_mutex_lock(&r->lock);
+    pr_buf_add(out, r->down_ms != 0 ? pr_buf_slice(&r->why) : PR_SLICE_LIT("no answer in time"));
+    (void)pthread_mutex_unlock(&r->lock);
+}
+
 /* ---- opening, closing ---- */
 
 static void *ref(struct remote *r)

@@ -109,6 +109,8 @@ void pr_remote_close(struct remote *r);
 /* Copies key and secret. The answer comes to the inbox, unless the deadline has passed before. */
 void pr_remote_ask(struct remote *r, struct remote_inbox *b, uint64_t id, struct pr_slice key, struct pr_slice secret,
                    uint64_t deadline_ms);
+/* Writes why a look-up has had no answer by its deadline. */
+void pr_remote_why_late(struct remote *r, struct pr_buf *out);
 /* Asks each server once and notes what is wrong. */
 void pr_remote_try(struct remote *r, struct pr_table_notes *notes);
 

@@ -530,11 +530,17 @@ static void on_timer(uv_timer_t *timer)
         struct lookup *l = pr_container_of(due, struct lookup, timer);
         struct table *x = l->table;
         void *data = l->data;
+        struct pr_buf why = {0};
+        if (x->ops->remote != NULL && x->source != NULL)
+            pr_remote_why_late(x->source, &why);
+        else
+            pr_buf_str(&why, "no answer in time");
         if (x->ops->remote != NULL)
-            report_answer(l, PR_TABLE_FAILED, PR_SLICE_LIT("no answer in time"));
+            report_answer(l, PR_TABLE_FAILED, pr_buf_slice(&why));
         pr_table_fn fn = lookup_abandon(l);
-        complain(x, PR_SLICE_LIT("no answer in time"));
-        fn(data, PR_TABLE_FAILED, PR_SLICE_LIT("no answer in time"));
+        complain(x, pr_buf_slice(&why));
+        fn(data, PR_TABLE_FAILED, pr_buf_slice(&why));
+        pr_buf_fini(&why);
     }
     arm(t);
 }

@@ -1,6 +1,7 @@
 """Where customers' mail and our passwords may go. All addresses are those of the test's own network namespace."""
 
 import contextlib
+import os
 import socket
 import threading
 
@@ -76,8 +77,8 @@ def test_a_public_host_beside_a_private_one_gets_the_mail(service):
 
 
 @contextlib.contextmanager
-def server(host, tls=None, greeting=b""):
-    """Yields its port, and a list of what each client has said first."""
+def server(host, tls=None, greeting=b"", then=lambda: None):
+    """Yields its port, and a list of what each client has said first. Calls `then` before it hangs up."""
     heard = []
 
     def serve():
@@ -86,6 +87,7 @@ def server(host, tls=None, greeting=b""):
                 with contextlib.suppress(OSError), tls.wrap_socket(connection, True) if tls else connection as c:
                     c.sendall(greeting)
                     heard.append(c.recv(9999))
+                    then()
 
     with socket.create_server((host, 0)) as listener:
         thread = threading.Thread(target=serve)
@@ -100,6 +102,14 @@ REDIS = {"type": "redis", "query": "GET %s"}
 HTTP = {"type": "http"}
 
 
+@pytest.fixture
+def authorities(tmp_path_factory, monkeypatch):
+    """Stands for the system's file, which libldap may take longer to read than a look-up has here."""
+    ours = Authority(tmp_path_factory.mktemp("system"))
+    monkeypatch.setenv("SSL_CERT_FILE", str(ours.file))
+    return ours.file
+
+
 def ask(directory, table, url, **more):
     table = {"name": "t", "servers": [url], "password": PASSWORD, "timeout": "1s", **table, **more}
     return Tables(directory, [table]).fails("t", "ann@example.com")
@@ -108,6 +118,7 @@ def ask(directory, table, url, **more):
 @pytest.mark.parametrize(
     "table,url", [(LDAP, "ldap://{}"), (REDIS, "{}"), (HTTP, "http://{}/%s")], ids=["ldap", "redis", "http"]
 )
+@pytest.mark.usefixtures("authorities")
 def test_no_password_crosses_the_network_in_clear(tmp_path, table, url):
     for host, more, is_sent in ((PRIVATE, {}, False), (PRIVATE, {"tls": "none"}, True), ("127.0.0.1", {}, True)):
         with server(host) as (port, heard):
@@ -115,6 +126,17 @@ def test_no_password_crosses_the_network_in_clear(tmp_path, table, url):
         assert (PASSWORD.encode() in b"".join(heard), "password" in said) == (is_sent, not is_sent), said
 
 
+def test_a_stalled_retry_does_not_hide_the_cause(tmp_path, authorities):
+    def stall():
+        os.remove(authorities)
+        os.mkfifo(authorities)
+
+    with server(PRIVATE, then=stall) as (port, heard):
+        said = ask(tmp_path, LDAP, f"ldap://{PRIVATE}:{port}", timeout="3s")
+    assert len(heard) == 1 and "it gets a password, so it needs TLS" in said
+
+
+@pytest.mark.usefixtures("authorities")
 def test_ldaps_is_verified_even_on_loopback(tmp_path):
     ours = Authority(tmp_path)
     for name, more, is_sent in (
