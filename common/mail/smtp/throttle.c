@@ -327,6 +327,8 @@ static bool fits_mean_by_minute(const struct mail_throttle *t, uint32_t before)
 {
     struct throttle_sample s = longest(t);
     float expected = (float)t->first_minute * s.ms / MINUTE_MS;
+    if (!t->for_volume && !was_busy(t)) /* after idle time, a passing failure is more likely */
+        return false;
     return t->first_minute >= 2 * SAMPLE && t->confirmed_ms == 0 && t->doublings == 0 &&
            before / 90 > t->first_minute && s.taken < 2 * SAMPLE && s.taken <= 1.5F * expected + EVIDENCE;
 }
