@@ -118,6 +118,15 @@ def test_it_gives_way_on_a_filling_disk(box):
                 process.kill()
 
 
+def resent(admin, queue_id):
+    """False while the shard is handed over, as to a machine that has come back."""
+    path = f"/api/v2/messages/{queue_id}/resend"
+    status, text, _ = admin.request("POST", path, "{}", {"Content-Type": "application/json"})
+    if status // 100 != 2 and b'"no_leader"' not in text:
+        pytest.fail(f"{status} {text!r}")
+    return status // 100 == 2
+
+
 def test_readers_and_support_are_served_while_any_machine_is_down():
     with contextlib.closing(Cluster("kept-any", {"keep": KEEP, "queue": {"shards": 2}})) as c:
         site = Hosted(c)
@@ -133,7 +142,7 @@ def test_readers_and_support_are_served_while_any_machine_is_down():
             wait_until(lambda: ">Hi</a>" in web(site.web, "GET", view)[1], 60)
             for other in c.running():
                 wait_until(lambda o=other: c.admin(o).status_of(f"/api/v2/messages/{queue_id}") == 404, 60)
-                c.admin(other).post(f"/api/v2/messages/{queue_id}/resend", {})
+                wait_until(lambda o=other: resent(c.admin(o), queue_id), 60)
             c.sink.wait("ann@dest.example", n=1 + 2 * n)
             clock.advance(11)
             with contextlib.closing(http.client.HTTPConnection("127.0.0.1", site.web, timeout=60)) as browser:
