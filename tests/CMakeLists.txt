@@ -257,10 +257,11 @@ add_test(NAME sim_cluster_overload COMMAND sim_cluster --overload --seeds 18)
 add_test(NAME sim_cluster_reloads COMMAND sim_cluster --reloads --seeds 4)
 add_test(NAME sim_cluster_stops COMMAND sim_cluster --stops --seeds 12)
 add_test(NAME sim_cluster_stops_handover COMMAND sim_cluster --stops --seed 1642633058)
+add_test(NAME sim_cluster_closing_domain COMMAND sim_cluster --bystander --trouble domain-421 --seed 1618325768)
 add_test(NAME sim_cluster_slow_volumes COMMAND sim_cluster --slow-volumes --seeds 12)
 set_tests_properties(sim_cluster_reloads sim_cluster_stories sim_cluster_crowd sim_cluster_strict sim_cluster_bystander sim_cluster_paces sim_cluster_overload
     sim_cluster_half_dead sim_cluster_idle_resolver sim_cluster_paces_handover sim_cluster_paces_used_share sim_cluster_stops sim_cluster_slow_volumes
-    sim_cluster_stops_handover
+    sim_cluster_stops_handover sim_cluster_closing_domain
     PROPERTIES LABELS sim COST 100 TIMEOUT 600 ENVIRONMENT "${ubsan_env}")
 set_property(TEST ${long_sims} sim_cluster_crowd sim_cluster_strict sim_cluster_bystander sim_cluster_half_dead APPEND PROPERTY LABELS long)
 set_property(TEST sim_cluster_crowd sim_cluster_strict sim_cluster_bystander sim_receivers sim_scheduler sim_quotas sim_placement sim_cluster_reloads

@@ -175,6 +175,8 @@ static void note_decided(struct dlv_job *job, const struct dlv_reply *r, pr_mono
         p->limits_until = pr_mono_add(now, LIMITS_MS);
     if (r->mail.traits.of[TRAIT_SENDER_DOMAIN] == p->closing_sender)
         p->closing_sender = 0;
+    if (r->mail.traits.of[TRAIT_DOMAIN] == p->closing_domain)
+        p->closing_domain = 0;
     if (use->extra)
         count_as_accepted(job->conn);
     use->carried++;
@@ -294,13 +296,17 @@ static enum surplus surplus_of(struct dlv_job *job, const struct dlv_reply *r, p
     uint64_t sender = r->mail.traits.of[TRAIT_SENDER_DOMAIN];
     if (use->carried > 0 && !usual && r->sign == DLV_SIGN_CLOSED)
         p->closing_sender = sender;
+    uint64_t domain = r->sign == DLV_SIGN_CLOSED && !r->before_rcpt ? r->mail.traits.of[TRAIT_DOMAIN] : 0;
+    if (use->carried > 0 && domain != 0)
+        p->closing_domain = domain;
     if ((r->cause == REFUSAL_VOLUME && !r->uncounted) || (use->carried > 0 && !usual))
         return SURPLUS_NO;
     if (r->cause == REFUSAL_CONNECTIONS)
         return p->others_work || company_of(job->conn).ready ? SURPLUS_YES : SURPLUS_NO;
     bool odd =
         r->sign == DLV_SIGN_CLOSED || p->clean >= CLEAN_RUN || (use->deferred > 0 && (p->clean > 0 || p->others_work));
-    if (use->carried > 0 || !odd || (sender != 0 && sender == p->closing_sender))
+    if (use->carried > 0 || !odd || (sender != 0 && sender == p->closing_sender) ||
+        (domain != 0 && domain == p->closing_domain))
         return SURPLUS_NO;
     bool works_here = company_of(job->conn).working;
     unsigned tries = job->sessions + job->spared;

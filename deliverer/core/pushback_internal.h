@@ -25,6 +25,7 @@ struct dest_pushback {
     uint64_t refused_way;
     pr_mono rests_until, paused_until, worked_at;
     uint64_t closing_sender; /* its mail has ended a working connection, and none has passed since; 0: nobody */
+    uint64_t closing_domain; /* likewise, for a recipient's domain */
 };
 
 void dlv_pushback_opened(struct dlv_conn *conn);
