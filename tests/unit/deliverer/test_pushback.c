@@ -451,19 +451,21 @@ static void test_one_crowded_domain_closes_no_working_connection(void **state)
 }
 
 /* The second 421 comes on a new connection, which the host might not have wanted. */
-static void test_a_sender_that_ends_connections_leaves_no_slot_unused(void **state)
+static void test_mail_that_ends_connections_leaves_no_slot_unused(void **state)
 {
     (void)state;
-    for (unsigned same = 0; same < 2; same++) {
+    for (unsigned i = 0; i < 4; i++) {
+        const bool same_sender = i % 2, same_domain = i / 2;
         struct world w;
         struct dlv_reply closed = {DLV_SIGN_CLOSED, REFUSAL_UNKNOWN, TEXT, .mail = mail(0, RARE, 0)};
         begin_working(&w, 3);
         struct dlv_job *first = started(&w), *second = started(&w);
         closed.mail.traits.of[TRAIT_SENDER_DOMAIN] = 7;
         (void)dlv_lane_replied(w.lane, first, &closed, w.now);
-        closed.mail.traits.of[TRAIT_SENDER_DOMAIN] = same ? 7 : 8;
+        closed.mail.traits.of[TRAIT_SENDER_DOMAIN] = same_sender ? 7 : 8;
+        closed.mail.traits.of[TRAIT_DOMAIN] += !same_domain;
         (void)dlv_lane_replied(w.lane, second, &closed, w.now);
-        assert_int_equal(second->conn->use.refused, !same);
+        assert_int_equal(second->conn->use.refused, !same_sender && !same_domain);
         world_end(&w);
     }
 }
@@ -571,7 +573,7 @@ int main(void)
         TEST(test_mail_that_has_ended_is_not_taken_for_spared),
         TEST(test_a_low_rate_opens_one_connection),
         TEST(test_mail_that_is_not_tried_uses_no_turn),
-        TEST(test_a_sender_that_ends_connections_leaves_no_slot_unused),
+        TEST(test_mail_that_ends_connections_leaves_no_slot_unused),
         TEST(test_login_codes_overtake_but_not_for_ever),
         TEST(test_silence_beside_other_lanes_is_a_refusal_once),
         TEST(test_only_a_silent_host_is_given_up_early),
