@@ -17,8 +17,7 @@ from pathlib import Path
 LEAST_COST_S = 1  # or the smallest models would run thousands of times
 TIMEOUT_S = 900
 RECEIVERS = re.compile(r"share of the capacity: median (\d+) %, worst (\d+) %; .* mean ([\d.]+)")
-WORLD = re.compile(r"^seed +(\d+) +(\d+) %", re.M)
-LONGER_S = 900
+RECOVERY = re.compile(r"^seed +\d+ +(\d+) % of", re.M)
 
 
 @dataclasses.dataclass
@@ -53,31 +52,18 @@ def list_kinds(build):
     return [*kinds.values(), Kind([story], "1", True)]
 
 
-def no_world_stays_slow(kind, output, least, least_later):
-    """Chance can look just like a limit. So one world may be misjudged, if it recovers in a longer run."""
-    worlds = WORLD.findall(output)
-    slow = [seed for seed, percent in worlds if int(percent) < least]
-    if len(worlds) != int(kind.seeds) or len(slow) > 1:
-        return False
-    if not slow:
-        return True
-    command = [*kind.words, "--from", slow[0], "--seeds", "1", "--first", str(LONGER_S)]
-    longer = subprocess.run(command, capture_output=True, text=True, check=False)
-    world = WORLD.search(longer.stdout)
-    return longer.returncode in (0, 1) and world is not None and int(world[2]) >= least_later
-
-
 def meets_untuned_bounds(kind, output):
     """The bounds of sim_receivers hold only for its fixed seeds. README.md explains these wider ones."""
     if "--recovery" in kind.words:
-        return output.count("TOO SLOW") <= 2 and no_world_stays_slow(kind, output, 10, 50)
+        speeds = [int(percent) for percent in RECOVERY.findall(output)]
+        return len(speeds) == int(kind.seeds) and output.count("TOO SLOW") <= 2 and min(speeds) >= 10
     summary = RECEIVERS.search(output)
     if not summary or re.search(r" [1-9]\d* starved", output):
         return False
     median, worst, refusals = map(float, summary.groups())
     alone = kind.seeds == "1"
-    fast = no_world_stays_slow(kind, output, 30, 30) if "--small 1" in " ".join(kind.words) else worst >= 50
-    return (median >= 85 or alone) and fast and refusals <= (100 if alone or "--small" in kind.words else 20)
+    least = 30 if "--small 1" in " ".join(kind.words) else 50
+    return (median >= 85 or alone) and worst >= least and refusals <= (100 if alone or "--small" in kind.words else 20)
 
 
 def run(kind, logs):

@@ -4,7 +4,7 @@
  *
  *   sim_receivers [--from SEED] [--seeds N] [--sources MOST] [--least SOURCES]
  *                 [--first SECONDS] [--outage SECONDS] [--trace SECONDS] [--small 1|2] [--every STEP] [--steady N]
- *   sim_receivers --recovery 1 [--from SEED] [--seeds N] [--every STEP] [--first SECONDS] [--trace 1]
+ *   sim_receivers --recovery 1 [--from SEED] [--seeds N] [--every STEP] [--trace 1]
  *
  * --recovery has the worlds of receivers/recovery.h instead.
  * --small 1 has those of receivers/small.h, and 2 only servers with a connection rate.
@@ -122,7 +122,7 @@ static int run_recoveries(const struct options *o)
 {
     unsigned slow = 0;
     for (uint64_t i = 0; i < o->seeds; i++)
-        slow += !recovery_run(o->from + i * o->every, o->first > 0 ? (uint32_t)o->first : 60, o->trace > 0);
+        slow += !recovery_run(o->from + i * o->every, o->trace > 0);
     if (slow > 0)
         printf("too slow in %u worlds; replay: sim_receivers --recovery 1 --seeds 1 --trace 1 --from SEED\n", slow);
     return slow > 0;

@@ -5,7 +5,7 @@
 #include "common/base/alloc.h"
 #include "tests/sim/receivers/sender.h"
 
-enum { START_MS = 24 * HOUR_MS, MAILING = 1000000, LEAST_PERCENT = 75 };
+enum { START_MS = 24 * HOUR_MS, MAILING = 1000000, JUDGED_S = 60, LEAST_PERCENT = 75 };
 
 struct world {
     struct pr_rng rng;
@@ -154,8 +154,8 @@ static const struct story {
     {"partial failure in a mailing", partial_failure_in_mailing},
 };
 
-/* The messages that arrive in so many seconds after the story. NULL: nothing happens before the mailing. */
-static uint64_t delivered_after(const struct story *story, uint64_t seed, bool has_rate, uint32_t seconds, bool traces)
+/* The messages that arrive in the minute after the story. NULL: nothing happens before the mailing. */
+static uint64_t delivered_after(const struct story *story, uint64_t seed, bool has_rate, bool traces)
 {
     struct world *w = pr_new(struct world);
     w->now_ms = START_MS;
@@ -171,7 +171,7 @@ static uint64_t delivered_after(const struct story *story, uint64_t seed, bool h
         sender_kill_gate(w->sender);
     uint64_t before = w->host.delivered;
     sender_submit(w->sender, MAILING);
-    pass(w, seconds);
+    pass(w, JUDGED_S);
     uint64_t delivered = w->host.delivered - before;
     sender_stop(w->sender);
     sender_free(w->sender);
@@ -179,12 +179,12 @@ static uint64_t delivered_after(const struct story *story, uint64_t seed, bool h
     return delivered;
 }
 
-bool recovery_run(uint64_t seed, uint32_t seconds, bool traces)
+bool recovery_run(uint64_t seed, bool traces)
 {
     const struct story *story = &stories[seed % PR_ARRAY_LEN(stories)];
     bool has_rate = seed / PR_ARRAY_LEN(stories) % 2 == 1;
-    uint64_t usual = delivered_after(NULL, seed, has_rate, seconds, false);
-    uint64_t percent = 100 * delivered_after(story, seed, has_rate, seconds, traces) / (usual + 1);
+    uint64_t usual = delivered_after(NULL, seed, has_rate, false);
+    uint64_t percent = 100 * delivered_after(story, seed, has_rate, traces) / (usual + 1);
     printf("seed %3llu %3llu %% of %4llu messages: %s, %s%s\n", (unsigned long long)seed, (unsigned long long)percent,
            (unsigned long long)usual, story->name, has_rate ? "rate limit" : "no rate limit",
            percent < LEAST_PERCENT ? "; TOO SLOW" : "");

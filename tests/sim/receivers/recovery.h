@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Prints one line. False: the mailing was too slow in its first seconds. */
-bool recovery_run(uint64_t seed, uint32_t seconds, bool traces);
+/* Prints one line. False: the mailing was too slow. */
+bool recovery_run(uint64_t seed, bool traces);
 
 #endif
