@@ -31,6 +31,8 @@ static uint64_t pace(struct world *w, const struct pr_stream *s)
     enum sink_kind kind = w->ledger->sinks[s->sink].kind;
     if (kind == SINK_SLOW && w->faults)
         return (chance(w, 50000) ? between(w, 5000, 40000) : between(w, 300, 3000)) * 1000;
+    if (w->bystander != NULL && s->sink == BUSY_SINK) /* its rate is judged, and must not depend on its own luck */
+        return between(w, 55, 70) * 1000;
     return (kind == SINK_SILENT && w->faults ? between(w, 1000, 8000) : between(w, 5, 120)) * 1000;
 }
 
