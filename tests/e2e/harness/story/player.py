@@ -17,7 +17,7 @@ from .oracle import PERSONAL_WITHIN, RELAY, Arrival, Estimate, OptOut, Oracle
 from .plan import (
     DAYS,
     EVENING,
-    NEW_DAY,
+    LAST_SECONDS,
     RETURNED,
     AppAdd,
     ComeBack,
@@ -161,7 +161,7 @@ class Player:
         now = self.world.now()
         awaited = self.oracle.awaited(now)
         waits = awaited or self.world.has_mail()  # mail for a reader who has left is dropped when its turn comes
-        opening = now + min((EVENING - now) % DAY, (NEW_DAY - now) % DAY) if waits else math.inf
+        opening = now + min((EVENING - now) % DAY, (LAST_SECONDS - now) % DAY) if waits else math.inf
         return min(opening, now + 2 * HOUR) if any(self.oracle.is_hindered(x, now) for x in awaited) else opening
 
     def is_calm(self):
@@ -178,6 +178,7 @@ class Player:
             self.note("the clock has jumped")
             self.world.tick()
             self.world.tick_until(self.world.is_ready)
+            self.world.tick_until(lambda: self.world.now() % DAY < LAST_SECONDS)
 
     # ---- events
 
