@@ -220,6 +220,11 @@ add_test(NAME sim_receivers_small COMMAND sim_receivers --small 1 --seeds 60)
 add_test(NAME sim_receivers_connection_rate COMMAND sim_receivers --small 2 --first 540 --seeds 8 --sources 3 --least 3)
 add_test(NAME sim_receivers_recovery COMMAND sim_receivers --recovery 1 --seeds 40)
 add_test(NAME sim_receivers_idle_failure COMMAND sim_receivers --recovery 1 --from 1022752933 --seeds 1)
+# What these hosts do first looks like a limit by the minute.
+add_test(NAME sim_receivers_like_average COMMAND sim_receivers --small 1 --from 1756117420 --seeds 1)
+foreach(seed 1000871 1003412 1004642 1004794)
+    add_test(NAME sim_receivers_like_quota_${seed} COMMAND sim_receivers --recovery 1 --from ${seed} --seeds 1)
+endforeach()
 # The host has a limit for all sources, and never greets the last source's connections.
 add_test(NAME sim_receivers_ignored COMMAND sim_receivers --sources 3 --from 7615994 --seeds 1)
 set_tests_properties(sim_receivers_small sim_receivers_connection_rate sim_receivers_recovery PROPERTIES LABELS sim)

@@ -45,6 +45,7 @@ enum {
     FIRST_PROBE_MS = 3500, /* it has its reply by then */
     HELD_MS = 110 * 1000,  /* until the first rise: one that fails costs deferrals, and stops all mail for a while */
     HELD_MESSAGES = 120,   /* at least */
+    SMALL_MINUTE = 180,    /* so many messages may be just the burst that a limit by the second allows */
 };
 
 /* Of a low limit. */
@@ -311,6 +312,9 @@ static bool fits_quota_by_minute(const struct mail_throttle *t, uint32_t paused_
     float earliest_ms = (float)(MINUTE_MS - t->renewed * THROTTLE_REPORT_MS);
     if (!t->for_volume || t->state != THROTTLE_PAUSED || t->round.ms < earliest_ms)
         return false;
+    /* Any failure near the end of the minute fits a pause of one probe, unless we were pacing at about that quota. */
+    if (paused_ms <= FIRST_PROBE_MS && (!t->renewed || paced(t, t->since) / 3 > times_sixty(t->round.taken)))
+        return false;
     bool steady = was_mailing(t) && measured(t, 0) / 3 * 2 < times_sixty(t->round.taken);
     return steady || (!t->renewed && paused_ms >= STEP_MIN_MS && t->round.taken >= 3 * SAMPLE);
 }
@@ -331,6 +335,14 @@ static bool fits_mean_by_minute(const struct mail_throttle *t, uint32_t before)
         return false;
     return t->first_minute >= 2 * SAMPLE && t->confirmed_ms == 0 && t->doublings == 0 &&
            before / 90 > t->first_minute && s.taken < 2 * SAMPLE && s.taken <= 1.5F * expected + EVIDENCE;
+}
+
+/* It has taken a little more than a full average has room for. So the limit may be by the second, and far higher. */
+static bool mean_is_uncertain(const struct mail_throttle *t, uint32_t before)
+{
+    float room = (float)t->first_minute * longest(t).ms / MINUTE_MS;
+    return t->first_minute < SMALL_MINUTE && before / 5 * 2 > times_sixty(t->first_minute) &&
+           longest(t).taken > room + 2;
 }
 
 /* 0: nothing shows a limit by the minute. */
@@ -366,6 +378,12 @@ static uint32_t next_trial_ms(const struct mail_throttle *t, uint32_t rate, bool
     if (t->for_volume && doubling_has_failed(t, rate))
         ms = PR_MAX(ms, (uint32_t)SAMPLE * HOUR_MS / rate);
     return PR_MIN(PR_MAX(was_mailing(t) ? ms : THROTTLE_REPORT_MS / 4, paused_ms), (uint32_t)MINUTE_MS);
+}
+
+/* A host that counts the last 60 seconds takes next to nothing after a burst, and then as much again. */
+static bool may_be_far_too_low(const struct mail_throttle *t, uint32_t rate, uint32_t before)
+{
+    return before >= LOW_PER_HOUR && (t->guessed || rate < times_sixty(t->first_minute) / 2);
 }
 
 /* Rises also fail while a host defers at random. So they count only after some minutes, or after an hour if the host
@@ -428,6 +446,10 @@ static void slow_down(struct mail_throttle *t, uint32_t rate, int64_t now)
     if (before != 0) /* some hosts count refused mail too, so a small sample may be far too low */
         rate = PR_MIN(enough ? rate : PR_MAX(rate, before / 3), before);
     uint32_t by_minute = limit_by_minute(t, before, paused_ms);
+    if (by_minute != 0 && !fits_quota_by_minute(t, paused_ms) && mean_is_uncertain(t, before)) {
+        rate = PR_MIN(rate, 2 * times_sixty(t->first_minute));
+        by_minute = 0;
+    }
     if (by_minute != 0) {
         rate = by_minute;
         t->doubted_cuts = 0;
@@ -455,11 +477,14 @@ static void slow_down(struct mail_throttle *t, uint32_t rate, int64_t now)
     if (confirms) /* one long pause may be an outage, but two are a quota */
         step_max_ms = PR_MAX(PR_MAX(step_max_ms, t->step_ms), PR_MAX(paused_ms / 2, EVIDENCE * HOUR_MS / rate));
     count_futile_cuts(t, rate, before, paused_ms);
+    t->guessed = by_minute != 0 ? t->confirmed_ms == 0 && !low : t->guessed && before != 0 && !confirms && !enough;
     t->confirmed_ms = confirms ? PR_MIN(t->confirmed_ms + cycle_ms + 1, (uint32_t)HOUR_MS) : 0;
     t->step_ms =
         PR_MIN(PR_MAX(cycle_ms / 2, before != 0 || confirms ? t->step_ms : (uint32_t)STEP_MIN_MS), step_max_ms);
     t->step_ms = low ? low_step_ms(rate) : t->step_ms;
     t->trial_ms = PR_MAX(next_trial_ms(t, rate, before != 0, paused_ms), confirms ? t->step_ms : 0);
+    if (!confirms && !enough && may_be_far_too_low(t, rate, before))
+        t->trial_ms = PR_MIN(t->trial_ms, 2U * STEP_MIN_MS);
     if (doubted || by_minute != 0)
         t->trial_ms = PR_MIN(t->trial_ms, doubted ? STEP_MIN_MS : STEP_MAX_MS / 2U);
     uint32_t held_ms = by_minute != 0 ? PR_MAX((uint32_t)HELD_MESSAGES * HOUR_MS / rate, (uint32_t)HELD_MS) : 0;
@@ -597,6 +622,8 @@ void pr_throttle_step(struct mail_throttle *t, uint32_t ok, const struct mail_pu
 {
     if (is_kept(t, now))
         continue_low_limit(t, now);
+    if (t->guessed && t->state == THROTTLE_PACED && now - t->sampled_at >= MINUTE_MS)
+        t->confirmed_ms = 0; /* the next mailing must show it again */
     t->reason = p->exempt > 0 ? "other mail is not deferred" : "time has passed";
     if (p->exempt > 0 && t->state == THROTTLE_PACED && !t->misled)
         rise_sooner(t, p->exempt, now);
@@ -636,6 +663,7 @@ void pr_throttle_back_off(struct mail_throttle *t, uint64_t for_ms, int64_t now)
     } else if (t->state != THROTTLE_PACED) {
         return;
     }
+    t->guessed = false;
     t->step_ms = (uint32_t)PR_MIN(for_ms / 2 + 1, (uint64_t)PATIENCE_MS);
     t->rises_at = now + (int64_t)for_ms + t->step_ms;
     t->trial_ms = first_trial_ms(t);

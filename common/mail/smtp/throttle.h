@@ -26,7 +26,7 @@ struct mail_throttle {
     uint32_t step_ms, confirmed_ms; /* the latter: how long the receiver has kept to this level; 0: unconfirmed */
     uint32_t trial_ms, passed;      /* it doubles when the messages that have passed would fill this time */
     uint32_t excess;                /* deferrals above the tolerated share */
-    enum throttle_state state : 8;
+    enum throttle_state state : 4;
     bool credible : 1; /* deferrals without a reason count: the host has taken such mail, so it does not greylist all */
     bool relapsed : 1; /* the pause came soon after the last change, as with steady mail a little above a quota */
     bool urgent : 1;   /* transactional mail has waited during this pause */
@@ -35,6 +35,7 @@ struct mail_throttle {
     bool misled : 1;        /* and then all mail was deferred */
     bool renewed : 1;       /* `round` began with the end of a pause */
     bool drains_slowly : 1; /* the first pause took several probes, as at a moving average that counts refused mail */
+    bool guessed : 1;       /* only the pattern of one minute has confirmed the level */
     uint8_t doublings;      /* of the rate, since the last change of state */
     uint8_t failed_rises;   /* of a low rate, less the cuts that came soon and without a rise */
     uint8_t futile_cuts;

@@ -415,6 +415,45 @@ static void test_a_quota_by_the_minute_is_not_doubled(void **state)
     }
 }
 
+static void test_one_minute_like_a_quota_does_not_slow_the_next_mailing(void **state)
+{
+    struct run r = {0};
+    (void)state;
+    (void)offer(&r, 4, 0);
+    (void)offer(&r, 55, 100);
+    (void)offer(&r, 5, 0);
+    assert_in_range(rate(&r), 2000, 2400);
+    r.now += 70 * 1000;
+    (void)offer(&r, 45, 0);
+    assert_int_equal(offer(&r, 10, 0), 100);
+}
+
+/* The host takes so many in any 60 seconds, and defers one in forty anyway. Returns how many it has taken of the
+ * mailing. */
+static unsigned offer_after_codes(struct run *r, unsigned per_minute, unsigned codes, unsigned minutes)
+{
+    int64_t *taken_at = pr_calloc(FULL_PER_HOUR, sizeof *taken_at);
+    int64_t end = r->now + (codes + 6 * minutes) * INT64_C(10000);
+    unsigned n = 0;
+    for (unsigned offered = 1; r->now < end; offered++) {
+        r->now += n < codes ? 10000 : gap_ms(r);
+        bool taken = offered % 40 != 0 && (n < per_minute || r->now - taken_at[n - per_minute] >= 60000);
+        if (taken)
+            taken_at[n++] = r->now;
+        pr_throttle_step(&r->t, taken, &(struct mail_pushback){.throttled = !taken}, n > codes, r->now);
+    }
+    pr_free(taken_at);
+    return n - codes;
+}
+
+static void test_a_limit_on_the_last_minute_does_not_sink_the_rate(void **state)
+{
+    (void)state;
+    for (unsigned per_minute = 100; per_minute <= 500; per_minute += 20)
+        for (unsigned codes = 0; codes <= 12; codes++)
+            assert_in_range(offer_after_codes(&(struct run){0}, per_minute, codes, 4), 2 * per_minute, 5 * per_minute);
+}
+
 static void test_greylisting_without_words_is_no_limit(void **state)
 {
     struct run r = {.wordless = true};
@@ -474,6 +513,8 @@ int main(void)
         cmocka_unit_test(test_a_partial_failure_in_a_trickle_does_not_slow_a_mailing),
         cmocka_unit_test(test_a_limit_of_ten_a_minute_is_not_taken_for_chance),
         cmocka_unit_test(test_a_trickle_does_not_dilute_the_rate_of_a_mailing),
+        cmocka_unit_test(test_one_minute_like_a_quota_does_not_slow_the_next_mailing),
+        cmocka_unit_test(test_a_limit_on_the_last_minute_does_not_sink_the_rate),
         cmocka_unit_test(test_quiet_minutes_are_no_part_of_a_pause),
         cmocka_unit_test(test_an_unconfirmed_rate_doubles),
         cmocka_unit_test(test_a_low_limit_is_found_and_kept),
