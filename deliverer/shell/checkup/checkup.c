@@ -8,6 +8,7 @@
 #include "deliverer/shell/checkup/own_names.h"
 
 enum { MINUTE_MS = 60000, HEALTHY_MS = 30 * MINUTE_MS, FAULTY_MS = 5 * MINUTE_MS, CONFIRM_MS = MINUTE_MS };
+enum { EARLY_MS = CONFIRM_MS / 2 }; /* a check may come so much before its time */
 enum record_state { RECORD_FINE, RECORD_SUSPECT, RECORD_REPORTED };
 
 struct watched {
@@ -18,6 +19,7 @@ struct watched {
     uint64_t round; /* the last in which the configuration had it */
     struct record {
         enum record_state state;
+        pr_mono since; /* it has been suspect */
         bool was_good;
     } records[SENDER_CHECK_NR];
 };
@@ -62,6 +64,7 @@ static void tell(struct pr_log *log, const struct watched *w, enum sender_check 
 /* Returns the time until the next check. */
 static uint64_t take_result(struct pr_log *log, struct watched *w, const struct own_result *result)
 {
+    const pr_mono now = pr_clock_now().mono;
     uint64_t next_ms = HEALTHY_MS;
     for (enum sender_check check = 0; check < SENDER_CHECK_NR; check++) {
         struct record *r = &w->records[check];
@@ -69,14 +72,17 @@ static uint64_t take_result(struct pr_log *log, struct watched *w, const struct 
         if (state == OWN_UNANSWERED || (state == OWN_NOT_CHECKED && result->incomplete)) {
             next_ms = PR_MIN(next_ms, (uint64_t)FAULTY_MS);
         } else if (state == OWN_BAD || (state == OWN_DOUBTFUL && r->was_good)) {
-            r->state = r->state == RECORD_FINE ? RECORD_SUSPECT : RECORD_REPORTED;
+            if (r->state == RECORD_FINE)
+                *r = (struct record){RECORD_SUSPECT, now, r->was_good};
+            else if (pr_mono_since(now, r->since) >= CONFIRM_MS - EARLY_MS) /* a reload may bring a check at once */
+                r->state = RECORD_REPORTED;
             next_ms = PR_MIN(next_ms, (uint64_t)(r->state == RECORD_SUSPECT ? CONFIRM_MS : FAULTY_MS));
             if (r->state == RECORD_REPORTED)
                 tell(log, w, check, result->of[check].text);
         } else {
             if (r->state == RECORD_REPORTED)
                 tell(log, w, check, NULL);
-            *r = (struct record){RECORD_FINE, r->was_good || state == OWN_GOOD};
+            *r = (struct record){RECORD_FINE, .was_good = r->was_good || state == OWN_GOOD};
         }
     }
     return next_ms;
@@ -131,7 +137,7 @@ static void *run_round(void *data)
     for (size_t i = 0; i < n; i++) {
         struct watched *w = watched_of(u, &names[i]);
         /* Names that are nearly due share this round. Several keys may have the same domain. */
-        bool is_due = w->round != u->round && (u->is_new || w->due.ms < began.ms + CONFIRM_MS / 2);
+        bool is_due = w->round != u->round && (u->is_new || w->due.ms < began.ms + EARLY_MS);
         w->round = u->round;
         if (is_due && works && !u->stop)
             check(u, &names[i], w);

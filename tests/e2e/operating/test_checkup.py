@@ -129,6 +129,20 @@ def test_a_fault_of_a_moment(site):
     assert not site.box.log("deliverer").events("problem", kind="dns_record_wrong")
 
 
+def test_a_change_of_the_configuration_does_not_confirm_a_fault(site):
+    dns, last = site.box.dns, f"_dmarc.{site.domain}"
+    dns.remove(PTR)
+    site.start()
+    for size in ("7MiB", "8MiB"):
+        dns.queries.clear()
+        reload(site.box, {"ingress": {"limits": {"message_size": size}}}, roles=["deliverer"])
+        wait_until(lambda: dns.asked(last) and dns.asked(PTR), 20, "another check", advance=True)
+        clock.advance(1)
+    assert not site.problems()
+    site.let_pass(150)
+    assert set(site.problems()) == {f"{site.host} PTR"}
+
+
 def test_what_the_configuration_no_longer_asks_for(site):
     site.box.dns.remove(PTR)
     site.box.dns.remove(f"s1._domainkey.{site.domain}")
