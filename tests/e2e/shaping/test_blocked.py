@@ -120,7 +120,9 @@ def test_relay_that_refuses_us_as_well(box):
     relay = b.new_sink(host="127.0.7.2", rules={"mail": rule})
     id_ = code(b, f"code@{name}")
     wait_until(lambda: rule.refused, 60, "the relay is asked")
-    m = wait_until(lambda: refused(b, id_) and b.api.get(f"/api/v1/messages/{id_}"), 20, "it waits")
-    assert m["recipients"][0]["status"] == "pending" and m["refused"][0]["goes_to"] == f"[127.0.7.2]:{b.smtp_port}"
+    wait_until(lambda: b.log("deliverer").events("delivery", id=id_, dest=f"[127.0.7.2]:{b.smtp_port}", status="deferred"), 20, "it is deferred")
+    # The result may file it in a flow that follows the block only in the next second.
+    wait_until(lambda: [r["goes_to"] for r in refused(b, id_)] == [f"[127.0.7.2]:{b.smtp_port}"], 20, "it waits there")
+    assert b.api.get(f"/api/v1/messages/{id_}")["recipients"][0]["status"] == "pending"
     assert not s.all() and not relay.all() and len(rule.refused) <= 2
     assert MX not in rule.refused
