@@ -43,6 +43,9 @@ static void defer(struct world *w, uint32_t percent, uint32_t seconds)
     w->host.failing_percent = 0;
 }
 
+/* Compilers differ in the order in which they draw two arguments, and a seed must mean one world. */
+static void fail_partly(struct world *w, uint32_t seconds) { defer(w, between(w, 20, 70), seconds); }
+
 static void go_down(struct world *w, uint32_t seconds)
 {
     w->host.down = true;
@@ -83,7 +86,7 @@ static void hiccups(struct world *w)
 static void partial_failure(struct world *w)
 {
     trickle(w);
-    defer(w, between(w, 20, 70), between(w, 10, 60));
+    fail_partly(w, between(w, 10, 60));
     pass(w, between(w, 30, 60));
 }
 
@@ -134,7 +137,7 @@ static void down_in_trickle(struct world *w)
 static void partial_failure_in_mailing(struct world *w)
 {
     begin_mailing(w);
-    defer(w, between(w, 20, 70), between(w, 10, 120));
+    fail_partly(w, between(w, 10, 120));
     pass(w, 240);
 }
 
