@@ -41,10 +41,28 @@ static size_t whole_samples(const json_t *series)
     return n;
 }
 
-/* One that is whole now is preferred, because the rates are of the last seconds. */
+static json_int_t seen_in_incomplete_samples(const json_t *series)
+{
+    const json_t *samples = json_object_get(series, "samples");
+    const size_t n = json_array_size(samples);
+    json_int_t seen = 0;
+    for (size_t i = 0; i < n; i++) {
+        const json_t *sample = is_whole(series, n - i) ? NULL : json_array_get(samples, i);
+        for (size_t k = 0; k + 1 < json_array_size(sample); k++) /* the last column is the length of the queue */
+            seen += json_integer_value(json_array_get(sample, k));
+    }
+    return seen;
+}
+
+/* One that is whole now is preferred, because the rates are of the last seconds. An incomplete sample may lack one
+ * second of a shard, or all ten. */
 static bool is_better(const json_t *a, const json_t *b)
 {
-    return is_whole(a, 1) != is_whole(b, 1) ? is_whole(a, 1) : whole_samples(a) > whole_samples(b);
+    if (is_whole(a, 1) != is_whole(b, 1))
+        return is_whole(a, 1);
+    if (whole_samples(a) != whole_samples(b))
+        return whole_samples(a) > whole_samples(b);
+    return seen_in_incomplete_samples(a) > seen_in_incomplete_samples(b);
 }
 
 static void add_flow(json_t *into, const json_t *part)

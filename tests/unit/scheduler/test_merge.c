@@ -136,6 +136,12 @@ static void test_lists(void **state)
     expect(&sched_merge_flow, "{'samples':[[1]],'shards':[[1,3]]}",
            "{'samples':[[2]],'shards':[[1,3]],'replicas':{'samples':[[7]],'shards':[[3,3]]}}",
            "{'samples':[[7]],'whole':true,'incomplete':[]}");
+    expect(&sched_merge_flow, "{'samples':[[9,9]],'shards':[[0,3]],'replicas':{'samples':[[25,20]],'shards':[[2,3]]}}",
+           "{'samples':[[10,9]],'shards':[[1,3]],'replicas':{'samples':[[30,0]],'shards':[[2,3]]}}",
+           "{'samples':[[30,0]],'whole':false,'incomplete':[0]}");
+    expect(&sched_merge_flow, "{'samples':[[1,0]],'shards':[[2,3]]}",
+           "{'samples':[[2,0]],'shards':[[1,3]],'replicas':{'samples':[[4,0]],'shards':[[3,3]]}}",
+           "{'samples':[[3,0]],'whole':true}");
     expect(&sched_merge_rates, "{'rates':[{'used':5,'burst':100}]}", "{'rates':[{'used':1,'burst':2}]}",
            "{'rates':[{'used':1,'burst':2},{'used':5,'burst':100}]}");
     expect(&sched_merge_consumers, "{'consumers':[{'name':'a','state':'elsewhere'},{'name':'b','state':'elsewhere'}]}",
