@@ -127,15 +127,28 @@ static const char *key_of(struct shard *s, const struct flow_entry *f, const str
     return pr_arena_take_cstr(&s->turn, &key);
 }
 
-static void describe_flow(json_t *batch, const char *key, const struct flow_entry *f)
+/* Empty: the pool's mail is not divided among its sources. */
+static const char *drawn_source(const struct shard *s, const struct flow_entry *f)
+{
+    const struct pr_conf_pool *pool = pr_config_pool_of(s->config, f->pool, f->domain);
+    const struct pr_conf_source *source = pr_config_source(s->config, f->pool, f->domain, NULL, NULL);
+    size_t weighted = 0;
+    for (size_t i = 0; pool != NULL && i < pool->n_members; i++)
+        weighted += pool->members[i].weight > 0;
+    return weighted > 1 && source != NULL ? source->name : "";
+}
+
+static void describe_flow(const struct shard *s, json_t *batch, const char *key, const struct flow_entry *f)
 {
     (void)json_object_update_new(batch, pr_tree_parse(pr_slice_str(key)));
     pr_tree_put(batch, "source", json_string(f->source));
+    pr_tree_put(batch, "drawn", json_string(drawn_source(s, f)));
 }
 
 struct tally {
     json_t *batch; /* borrowed */
     uint64_t rows, flows, issued, earlier, due_ms;
+    uint64_t in_flow; /* the rows of the longest one */
 };
 
 struct census {
@@ -186,7 +199,7 @@ static struct tally *open_tally(struct census *c, struct shard *s, const struct 
     if (t == NULL) {
         t = pr_new(struct tally);
         t->batch = json_object();
-        describe_flow(t->batch, key, entry);
+        describe_flow(s, t->batch, key, entry);
         take_sample(t, s, f, later);
         (void)json_object_set_new_nocheck(c->batches, key, t->batch);
         (void)pr_map_put_str(&c->by_key, pr_slice_str(key), t);
@@ -212,7 +225,9 @@ static void count(struct census *c, struct shard *s, const struct sched_listed_f
     struct tally *t = tally_of(c, s, f, later);
     if (later && info->last_due_ms + (uint64_t)sched_shard_ahead_ms(s) > t->due_ms)
         take_sample(t, s, f, true);
-    t->rows += later ? info->later : info->rows - info->later;
+    uint64_t rows = later ? info->later : info->rows - info->later;
+    t->rows += rows;
+    t->in_flow = PR_MAX(t->in_flow, rows);
     t->flows++;
     t->issued += later ? 0 : info->issued;
     t->earlier += later ? info->later - info->last : 0;
@@ -223,20 +238,10 @@ static void write_tallies(const struct census *c)
     size_t it = 0;
     for (const struct tally *t; (t = pr_map_next(&c->by_key, &it, NULL)) != NULL;)
         (void)json_object_update_new(t->batch,
-                                     json_pack("{s:i,s:I,s:I,s:I,s:I,s:I}", "shards", 1, "rows", (json_int_t)t->rows,
-                                               "most_in_shard", (json_int_t)t->rows, "flows", (json_int_t)t->flows,
-                                               "issued", (json_int_t)t->issued, "earlier", (json_int_t)t->earlier));
-}
-
-/* Empty: the pool's mail is not divided among its sources. */
-static const char *drawn_source(const struct shard *s, const struct flow_entry *f)
-{
-    const struct pr_conf_pool *pool = pr_config_pool_of(s->config, f->pool, f->domain);
-    const struct pr_conf_source *source = pr_config_source(s->config, f->pool, f->domain, NULL, NULL);
-    size_t weighted = 0;
-    for (size_t i = 0; pool != NULL && i < pool->n_members; i++)
-        weighted += pool->members[i].weight > 0;
-    return weighted > 1 && source != NULL ? source->name : "";
+                                     json_pack("{s:i,s:I,s:I,s:I,s:I,s:I,s:I}", "shards", 1, "rows",
+                                               (json_int_t)t->rows, "most_in_shard", (json_int_t)t->rows, "flows",
+                                               (json_int_t)t->flows, "issued", (json_int_t)t->issued, "earlier",
+                                               (json_int_t)t->earlier, "in_flow", (json_int_t)t->in_flow));
 }
 
 /* So far the batches are those of add_message. */
@@ -252,9 +257,8 @@ static void describe_message(struct shard *s, json_t *batches)
             continue;
         const struct sched_flow_info info = sched_flow_info(s->sched, flow);
         uint64_t in_flow = wait_reason_of(message) == WAIT_NONE ? info.rows - info.later : info.rows;
-        describe_flow(message, key_of(s, f, &info, false, sched_shard_flow_receiver(f)), f);
+        describe_flow(s, message, key_of(s, f, &info, false, sched_shard_flow_receiver(f)), f);
         pr_tree_put(message, "flushing", json_boolean(info.flushing));
-        pr_tree_put(message, "drawn", json_string(drawn_source(s, f)));
         pr_tree_put(message, "in_flow", json_integer((json_int_t)in_flow));
     }
 }
@@ -311,8 +315,8 @@ void sched_wait_add_batches(json_t *batches, json_t *more)
         }
         if (wait_number(batch, "due_ms") > wait_number(known, "due_ms"))
             sched_merge_take(known, batch, "reason due_ms reply expiry_ms last_expiry_ms");
-        sched_merge_into(&(struct merge){.sum = "rows flows earlier issued shards", .most = "most_in_shard"}, known,
-                         batch);
+        sched_merge_into(&(struct merge){.sum = "rows flows earlier issued shards", .most = "most_in_shard in_flow"},
+                         known, batch);
     }
     json_decref(more);
 }

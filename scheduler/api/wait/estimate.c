@@ -259,7 +259,7 @@ struct limit {
     uint64_t rivals;         /* the mail of other budgets, which may take a relay's cap */
     uint64_t counted_twice;  /* messages that the budgets may have been charged for */
     struct forecast own;     /* the budgets without those caps */
-    struct forecast drawn;   /* the budget of the source that a single message has drawn, if any */
+    struct forecast drawn;   /* the budgets of the sources that the mail has drawn, or may have */
 };
 
 /* The destinations were read after the batches and the budgets. So what no longer waits there may be in both. */
@@ -298,19 +298,24 @@ static uint64_t end_of_budgets(const struct estimation *e, struct limit l, uint6
     return end.ms == 0 ? UINT64_MAX : end.ms;
 }
 
-/* The mail that has drawn a source gets that source's budget first. So a message may leave at the pace of that budget
- * instead of the pool's, though not after all the rest. */
+/* The mail that has drawn a source gets that source's budget first. So a message, or a batch's longest flow, may leave
+ * at the pace of that budget instead of the pool's, though not after all the rest. */
 static uint64_t end_of_drawn(const struct estimation *e, struct limit l, uint64_t from_ms, uint64_t n, bool latest)
 {
     uint64_t own = PR_MAX(own_rows(e, l.by, from_ms), UINT64_C(1));
     uint64_t alike = PR_MIN(own, wait_number(e->batch->json, "in_flow") * shards_in_use(e));
-    const struct limit alone = {l.by, .budgets = l.drawn, .rivals = l.drawn.budgets->calendar.cap ? l.rivals : 0,
-                                .counted_twice = l.counted_twice};
-    uint64_t pooled_ms = end_of_budgets(e, l, from_ms, n, latest);
-    uint64_t alone_ms = end_of_budgets(e, alone, from_ms, PR_MAX(n * alike / own, UINT64_C(1)), latest);
+    uint64_t pooled_ms = end_of_budgets(e, l, from_ms, n, latest), alone_ms = 0;
+    if (!latest && json_object_get(e->batch->json, "ahead") == NULL)
+        return pooled_ms;
+    for (const struct forecast_budget *b = l.drawn.budgets; b < l.drawn.budgets + l.drawn.n; b++) {
+        const struct limit alone = {l.by, .budgets = {b, 1, .class_ = l.drawn.class_},
+                                    .rivals = b->calendar.cap ? l.rivals : 0, .counted_twice = l.counted_twice};
+        uint64_t end_ms = end_of_budgets(e, alone, from_ms, PR_MAX(n * alike / own, UINT64_C(1)), latest);
+        alone_ms = PR_MAX(alone_ms, end_ms);
+    }
     if (!latest)
         return PR_MIN(pooled_ms, alone_ms);
-    uint64_t all_ms = end_of_budgets(e, l, from_ms, own + served_meanwhile(e, l.by, from_ms, own), true);
+    uint64_t all_ms = end_of_budgets(e, l, from_ms, own + served_meanwhile(e, l.by, from_ms, UINT32_MAX), true);
     return PR_MAX(pooled_ms, PR_MIN(alone_ms, all_ms));
 }
 
@@ -378,13 +383,22 @@ static void explain(struct estimation *e, struct why w)
     e->result->stop = w.suspension;
 }
 
+static bool may_have_drawn(const struct wait_batch *b, const struct pr_pool_member *member)
+{
+    if (json_object_get(b->json, "ahead") != NULL)
+        return pr_slice_eq_str(wait_text(b->json, "drawn"), member->source->name);
+    return member->weight > 0 && wait_text(b->json, "drawn").len > 0;
+}
+
 static void apply_budgets(struct estimation *e)
 {
     struct wait_facts *f = e->facts;
     const struct wait_batch *b = e->batch;
     struct forecast_budget *budgets = pr_arena_alloc(&f->arena, (b->pool->n_members + 1) * sizeof *budgets);
     struct forecast_budget *own = pr_arena_alloc(&f->arena, (b->pool->n_members + 1) * sizeof *own);
-    struct limit l = {BUDGET, .budgets = {budgets, .class_ = b->class_}, .own = {own, .class_ = b->class_}};
+    struct forecast_budget *drawn = pr_arena_alloc(&f->arena, (b->pool->n_members + 1) * sizeof *drawn);
+    struct limit l = {BUDGET, .budgets = {budgets, .class_ = b->class_}, .own = {own, .class_ = b->class_},
+                      .drawn = {drawn, .class_ = b->class_}};
     for (size_t i = 0; i < b->pool->n_members; i++) {
         struct pr_slice source = pr_slice_str(b->pool->members[i].source->name);
         const struct member_budget *m = &b->budgets[i];
@@ -396,8 +410,8 @@ static void apply_budgets(struct estimation *e)
         budgets[l.budgets.n++] = m->budget;
         if (!m->found)
             e->result->latest_ms = UINT64_MAX;
-        if (pr_slice_eq(source, wait_text(b->json, "drawn")))
-            l.drawn = (struct forecast){&budgets[l.budgets.n - 1], 1, .class_ = b->class_};
+        if (may_have_drawn(b, &b->pool->members[i]))
+            drawn[l.drawn.n++] = m->budget;
         if (m->budget.calendar.cap)
             l.rivals = work_at(e, POOL, f->now_ms).high - work_at(e, BUDGET, f->now_ms).high;
         else

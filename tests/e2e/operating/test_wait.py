@@ -194,6 +194,19 @@ def test_a_message_waits_for_the_source_that_it_has_drawn(box):
             assert day == latest if answer["expected_ms"] else day <= latest, (t.rcpts, answer)
 
 
+def test_a_small_destination_may_wait_for_the_source_that_it_has_drawn(box):
+    """Its eight messages share a source, and get six of its twelve turns. The other budgets may be spent by then."""
+    start(box, **pool_of(in_days=1, **{name: [20] * 30 for name in "abcd"}), queue={"shards": 1})
+    box.dns.mx("small.example", (10, "mx.small.example", box.sink.host))
+    mailing(box, "spring", 200)
+    first, *_, last = mailing(box, "spring", 8, "small.example")
+    last_hour = (time.time() // clock.DAY + 1) * clock.DAY + 23 * HOUR
+    for question in ({"destination": "small.example"}, {"id": last}):
+        answer = ask(box, "warmup", **question)
+        assert answer["expected_ms"] is None and last_hour <= answer["latest_ms"] / 1000 <= last_hour + HOUR, question
+    assert (day_of(ask(box, "warmup", id=first)), day_of(ask(box, "warmup", campaign="spring"))) == (1, 4)
+
+
 def test_a_flush_leaves_a_message_only_its_latest_time(box):
     start(box, **pool_of(in_days=1, only=[50] * 9), queue={"shards": 1})
     last = mailing(box, "spring", 70)[-1]
