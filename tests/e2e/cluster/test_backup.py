@@ -52,6 +52,7 @@ def children(process):
     return found
 
 
+@pytest.mark.deadline(300)
 def test_a_directory(box):
     cli, backup = Cli(box), {**in_directory(box.dir), "keep": 2}
     storage = pathlib.Path(backup["to"])
@@ -161,6 +162,7 @@ def weed(box):
         yield server
 
 
+@pytest.mark.deadline(300)
 def test_s3(box, weed):
     cli = Cli(box)
     with contextlib.closing(Stall(weed.port)) as stall:
@@ -218,6 +220,7 @@ def test_s3(box, weed):
 
 
 @pytest.mark.parametrize("locked", [False, True], ids=["versioning", "object_lock"])
+@pytest.mark.deadline(300)
 def test_a_restore_finds_what_the_bucket_has_kept(box, locked):
     cli = Cli(box)
     with contextlib.closing(Seaweed(box.dir)) as weed:

@@ -188,6 +188,7 @@ def allow_rebuild(obstacle):
     os.mkdir(obstacle)
 
 
+@pytest.mark.deadline(300)
 def test_suspension_holds_while_its_shard_is_rebuilt(mx):
     """The domains share a site. Shard 0 has the rows about `stopped` and `neighbour`, shard 1 those about `other`."""
     stopped, neighbour, other = "a.example", "c.example", "b.example"

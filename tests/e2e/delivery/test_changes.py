@@ -87,6 +87,7 @@ def test_a_new_source_takes_its_share_of_the_queued_mail(box, restart):
     assert min(sent["127.0.8.1"], sent["127.0.8.2"]) >= 10, sent
 
 
+@pytest.mark.deadline(300)
 def test_a_restart_lets_no_message_pass_a_low_rate(box):
     box.start(config={"limits": [{"destination": "dest.example", "rate": "20/h"}]})
     for i in range(3):

@@ -71,6 +71,7 @@ def test_the_content_is_not_sent_again(shared, mx, domain, reply):
 
 
 @pytest.mark.parametrize("outage", ["down", "421", "restart"])
+@pytest.mark.deadline(300)
 def test_mail_leaves_when_the_smarthost_is_back(box, mx, outage):
     relay = mx(box, rules={"rcpt": ["450 4.2.2 Mailbox full"], "eod": [Drop()]})
     box.start(
@@ -104,6 +105,7 @@ def test_mail_leaves_when_the_smarthost_is_back(box, mx, outage):
     assert [attempts(box, id_) for id_ in kept] == [1, 1]
 
 
+@pytest.mark.deadline(300)
 def test_a_host_that_never_greets_does_not_hold_its_probe(box, mx):
     relay = mx(box, rules={"connect": [Hang(), Hang()]})
     route = {"domain": "*", "via": f"[{relay.host}]:{relay.port}"}

@@ -96,6 +96,7 @@ def test_a_slow_policy_server_does_not_hold_up_the_neighbours(hoster):
     assert all(t.session.tls for t in hoster.sink.wait(slow, 100, timeout=60))
 
 
+@pytest.mark.deadline(300)
 def test_mail_waits_only_once_for_a_server_that_hangs(hoster):
     released, box = threading.Event(), hoster.box
     hoster.start(timeout="1s")

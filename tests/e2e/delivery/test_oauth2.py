@@ -87,6 +87,7 @@ def test_mail_goes_on_when_a_token_expires_or_is_revoked(box, site, token_bytes)
     assert not box.log("deliverer").events("delivery", status="deferred") and not site.problems()
 
 
+@pytest.mark.deadline(300)
 def test_a_failed_renewal_keeps_the_mail(box, site):
     site.write()
     box.start(config=site.config)

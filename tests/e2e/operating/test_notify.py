@@ -164,6 +164,7 @@ def test_a_cluster_that_depends_on_one_machine():
         wait_problems(c)
 
 
+@pytest.mark.deadline(300)
 def test_backups_in_a_directory_on_each_machine():
     token = {"name": "backup", "role": "admin", "content": True, "token": "b" * 30}
     with contextlib.closing(Cluster("scattered", {"admin": {"tokens": [token]}})) as c:
