@@ -33,6 +33,7 @@ from .world import PERSON, TICK, World
 
 NEW_DAY_PATIENCE = 6  # an unused ticket of a budget returns after four seconds
 TROUBLE_PATIENCE = 8  # after a jump, links take three seconds to return, and only attempts can show a trouble
+EVENT_PATIENCE = 10  # for the links to return, and a heartbeat to follow
 NOTIFY_PATIENCE = 75  # longer than admin.notify_after
 BUDGET_PATIENCE = 30  # seconds that list mail gets in the evening to use the rest of a budget
 
@@ -75,14 +76,25 @@ class Player:
         for to in about or transaction.rcpts:
             self.oracle.arrived(subject, to, arrival, is_notice)
 
+    def untold(self):
+        letters = self.oracle.letters.values()
+        return [x for x in letters if self.oracle.left_at(x) < math.inf and not (x.arrivals or x.failure_seen)]
+
     def read_events(self):
         """A newsletter's sender learns from the event log that a reader who has left did not get it."""
         machines = self.world.having("scheduler")
-        for x in self.oracle.letters.values():
-            if machines and self.oracle.left_at(x) < math.inf and not (x.arrivals or x.failure_seen):
-                events = machines[0].admin().get("/api/v2/log", recipient=x.to)["events"]
-                ids = {e["id"] for e in events if e["event"] == "accepted" and self.day_of(e) == x.mail.at // DAY}
-                x.failure_seen = any(e["event"] == "deleted" and e["id"] in ids for e in events)
+        for x in self.untold() if machines else []:
+            events = machines[0].admin().get("/api/v2/log", recipient=x.to)["events"]
+            ids = {e["id"] for e in events if e["event"] == "accepted" and self.day_of(e) == x.mail.at // DAY}
+            x.failure_seen = any(e["event"] == "deleted" and e["id"] in ids for e in events)
+
+    def read_last_events(self):
+        """A follower lacks a shard's last events until its leader's next heartbeat, which a jump puts off."""
+        for _ in range(EVENT_PATIENCE):
+            self.read_events()
+            if not self.untold():
+                return
+            self.world.tick()
 
     def day_of(self, event):
         return (datetime.datetime.fromisoformat(event["time"]).timestamp() - self.world.first_midnight) // DAY
@@ -275,7 +287,7 @@ class Player:
             step()
         self.pass_time(DAYS * DAY)
         self.let_mail_flow(TICK)
-        self.read_events()
+        self.read_last_events()
         self.oracle.notifications = self.world.notifications
         return self.oracle.violations()
 
