@@ -9,9 +9,9 @@ from .troubles import HOUR, TROUBLES, Trouble
 
 DAYS, LIFETIME_DAYS = 35, 5
 WARM_UP_DAYS = 30  # for which waiting for a budget uses no lifetime
-EVENING = 23 * HOUR + 300  # list mail may now use most of the room that was kept for other mail
-# A jump breaks the links. If it renewed the budgets too, the first shard to be back would take the others' turns.
-LAST_SECONDS = DAY - 8
+EVENING = 23 * HOUR  # list mail may now use most of the room that was kept for other mail
+# A jump breaks the links. If it opened the budgets too, the first shard to be back would take the others' turns.
+LEAD_IN = 8  # seconds before an opening at which a jump ends
 PERSONAL_A_DAY = 2  # for each provider; the smallest budget keeps room for so many
 DOMAINS = {"google": ["gmail.com"], "yahoo": ["yahoo.com"], "other": ["one.example", "two.example"]}
 STANDARD_CALENDAR = [50, 75, 110, 170, 250, 380, 570, 850, 1300, 1900]  # no list here gets further

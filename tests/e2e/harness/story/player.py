@@ -17,7 +17,7 @@ from .oracle import PERSONAL_WITHIN, RELAY, Arrival, Estimate, OptOut, Oracle
 from .plan import (
     DAYS,
     EVENING,
-    LAST_SECONDS,
+    LEAD_IN,
     RETURNED,
     AppAdd,
     ComeBack,
@@ -31,6 +31,7 @@ from .plan import (
 from .troubles import HOUR
 from .world import PERSON, TICK, World
 
+OPENINGS = EVENING, DAY
 NEW_DAY_PATIENCE = 6  # an unused ticket of a budget returns after four seconds
 TROUBLE_PATIENCE = 8  # after a jump, links take three seconds to return, and only attempts can show a trouble
 EVENT_PATIENCE = 10  # for the links to return, and a heartbeat to follow
@@ -173,7 +174,7 @@ class Player:
         now = self.world.now()
         awaited = self.oracle.awaited(now)
         waits = awaited or self.world.has_mail()  # mail for a reader who has left is dropped when its turn comes
-        opening = now + min((EVENING - now) % DAY, (LAST_SECONDS - now) % DAY) if waits else math.inf
+        opening = now + min((at - LEAD_IN - now) % DAY for at in OPENINGS) if waits else math.inf
         return min(opening, now + 2 * HOUR) if any(self.oracle.is_hindered(x, now) for x in awaited) else opening
 
     def is_calm(self):
@@ -190,7 +191,7 @@ class Player:
             self.note("the clock has jumped")
             self.world.tick()
             self.world.tick_until(self.world.is_ready)
-            self.world.tick_until(lambda: self.world.now() % DAY < LAST_SECONDS)
+            self.world.tick_until(lambda: all((at - self.world.now()) % DAY > LEAD_IN for at in OPENINGS))
 
     # ---- events
 
