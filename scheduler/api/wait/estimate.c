@@ -209,6 +209,15 @@ static uint64_t own_flows(const struct estimation *e, enum sharing by, uint64_t 
     return PR_MAX(flows, UINT64_C(1));
 }
 
+static uint64_t longest_own_flow(const struct estimation *e, enum sharing by, uint64_t from_ms)
+{
+    uint64_t rows = 0;
+    for (const struct wait_batch *x = e->batches; x < e->batches + e->n; x++)
+        if (x->own && rows_at(e, x, by, from_ms) > 0)
+            rows = PR_MAX(rows, wait_number(x->json, "in_flow"));
+    return rows;
+}
+
 /* The mail before a message may be deferred too, and then leaves it its place. */
 static bool much_is_deferred(const struct estimation *e, uint64_t own)
 {
@@ -222,7 +231,7 @@ static bool much_is_deferred(const struct estimation *e, uint64_t own)
 }
 
 /* A flow is only in one shard. Of the campaign's other flows, the same share or the same number may go before a
- * message as of its own. */
+ * message as of its own. At least the share goes that this number is of the longest flow. */
 static struct range work_at(const struct estimation *e, enum sharing by, uint64_t from_ms)
 {
     const json_t *json = e->batch->json;
@@ -234,7 +243,9 @@ static struct range work_at(const struct estimation *e, enum sharing by, uint64_
     } else if (json_object_get(json, "ahead") != NULL && in_flow > 0) {
         uint64_t elsewhere = own - PR_MIN(own, in_flow), before = elsewhere * place / in_flow;
         uint64_t doubt = TURN_MESSAGES + before / TURN_PART + elsewhere / in_flow;
-        uint64_t in_turn = PR_MIN(elsewhere, place * (own_flows(e, by, from_ms) - 1)), least = PR_MIN(before, in_turn);
+        uint64_t in_turn = PR_MIN(elsewhere, place * (own_flows(e, by, from_ms) - 1));
+        uint64_t longest = longest_own_flow(e, by, from_ms);
+        uint64_t least = PR_MIN(elsewhere * place / PR_MAX(longest, in_flow), in_turn);
         r.low = place + least - PR_MIN(least, doubt);
         before = PR_MAX(before, in_turn);
         r.high = pr_tree_flag(json, "more_ahead") ? in_flow + elsewhere : place + PR_MIN(elsewhere, before + doubt);

@@ -12,6 +12,7 @@ from harness.cli import Cli
 from harness.cluster import Cluster
 from harness.inject import Api, new_token
 from harness.ports import free_port
+from harness.queue_ids import shard_of
 from harness.sink import Hang
 from harness.smtp import mail
 from harness.wait import wait_until
@@ -205,6 +206,18 @@ def test_a_small_destination_may_wait_for_the_source_that_it_has_drawn(box):
         answer = ask(box, "warmup", **question)
         assert answer["expected_ms"] is None and last_hour <= answer["latest_ms"] / 1000 <= last_hour + HOUR, question
     assert (day_of(ask(box, "warmup", id=first)), day_of(ask(box, "warmup", campaign="spring"))) == (1, 4)
+
+
+def test_the_last_message_of_a_short_flow_does_not_wait_for_a_long_one(box):
+    """Shards take turns, so it is the 82nd of the 90 that leave first."""
+    start(box, **pool_of(in_days=1, only=[150] * 9), queue={"shards": 4})
+    body = {**NEWS, "campaign": "spring", "recipients": [f"u{i}@dest.example" for i in range(700)]}
+    ids = [m["id"] for m in box.http.ok(body, Idempotency_Key="spreads them")["messages"]]
+    kept = [sorted(i for i in ids if shard_of(i) == shard)[:n] for shard, n in enumerate((40, 120, 1, 1))]
+    Cli(box).ok("msg", "delete", *set(ids).difference(*kept))
+    wait_until(lambda: ask(box, "warmup", campaign="spring")["messages"] == 162)
+    short, long = (ask(box, "warmup", id=flow[-1]) for flow in kept[:2])
+    assert short["expected_ms"] is None and short["latest_ms"] and day_of(long) == 2, (short, long)
 
 
 def test_a_flush_leaves_a_message_only_its_latest_time(box):
