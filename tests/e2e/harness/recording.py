@@ -61,11 +61,11 @@ def with_own_disk(samples):
         yield name, labels, DISK_BYTES - used if free else value
 
 
-def first_firings(folder, minutes, **recordings):
+def first_firings(folder, minutes, every="1m", **recordings):
     """For each cluster, the minute in which each alert first fires. Beyond its end, a recording goes on as it ended."""
     series = [s for cluster, r in recordings.items() for s in r.written(cluster, minutes * 60 // STEP)]
     firing = 'timestamp(count by (cluster, alertname) (ALERTS{alertstate="firing"}))'
-    said = ask(folder, series, f"min_over_time({firing}[{minutes}m:1m])", f"{STEP}s", "1m", minutes)
+    said = ask(folder, series, f"min_over_time({firing}[{minutes}m:1m])", f"{STEP}s", every, minutes)
     found = {cluster: {} for cluster in recordings}
     for alert, cluster, seconds in re.findall(r'alertname="Postrider(\w+)"(?:, cluster="(\w+)")?\} ([\d.E+]+)', said):
         found[cluster][alert] = float(seconds) / 60

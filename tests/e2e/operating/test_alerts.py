@@ -128,7 +128,9 @@ def healthy():
 
 
 def test_a_healthy_day_raises_none(healthy, tmp_path):
-    assert first_firings(tmp_path, 24 * 60, production=healthy) == {"production": {}}
+    """Long after the recording every series is a straight line, so the rules need not be evaluated each minute."""
+    assert first_firings(tmp_path, 90, production=healthy) == {"production": {}}
+    assert first_firings(tmp_path, 24 * 60, every="5m", production=healthy) == {"production": {}}
 
 
 @pytest.fixture
