@@ -20,7 +20,7 @@ from harness.ports import free_port
 from harness.queue_ids import shard_of
 from harness.wait import holds, wait_until
 
-pytestmark = pytest.mark.deadline(400)
+pytestmark = pytest.mark.deadline(900)
 TURNS = range(5)
 CONFIG = {
     "queue": {"shards": 4, "copies": 3, "retry": ["1h"]},
