@@ -9,7 +9,7 @@ import signal
 import time
 
 import pytest
-from harness import clock
+from harness import clock, idle
 from harness.backups import Seaweed, Stall, in_directory, recovery_key
 from harness.cli import Cli
 from harness.contents import noise
@@ -42,14 +42,6 @@ def fails(cli, *words, code=1):
 def lose_disk(box):
     box.stop()
     shutil.rmtree(box.config["data_dir"])
-
-
-def children(process):
-    found = []
-    for path in pathlib.Path(f"/proc/{process.pid}/task").glob("*/children"):
-        with contextlib.suppress(OSError):
-            found += map(int, path.read_text().split())
-    return found
 
 
 @pytest.mark.deadline(300)
@@ -187,7 +179,7 @@ def test_s3(box, weed):
         clock.set(time.time() + 13 * 3600)
         wait_until(lambda: problem(box), 60, "the newest is too old")
         clock.set(time.time() - 13 * 3600)
-        (upload,) = children(box.processes["scheduler"])
+        (upload,) = idle.children(box.processes["scheduler"].pid)
         os.kill(upload, signal.SIGKILL)
         stall.at = None
         wait_until(lambda: "signal 9" in problem(box), 60)

@@ -1,10 +1,10 @@
 """What a cluster does when it has little or no mail, counted in wake-ups and log entries."""
 
-import pathlib
 import re
 import time
 
 import pytest
+from harness import idle
 
 from harness.cluster import Cluster
 from harness.wait import wait_until
@@ -27,8 +27,8 @@ def let_pass(seconds):
 
 
 def wake_ups(cluster):
-    files = [f for p in cluster.processes.values() for f in pathlib.Path(f"/proc/{p.pid}/task").glob("*/status")]
-    return sum(int(re.search(r"\nvoluntary_ctxt_switches:\s*(\d+)", f.read_text())[1]) for f in files)
+    texts = [text for p in cluster.processes.values() for text in idle.of_each_thread(p.pid, "status")]
+    return sum(int(re.search(rb"\nvoluntary_ctxt_switches:\s*(\d+)", text)[1]) for text in texts)
 
 
 def test_an_idle_cluster_sleeps(cluster):

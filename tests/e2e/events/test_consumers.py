@@ -5,7 +5,6 @@ import io
 import itertools
 import json
 import os
-import pathlib
 import re
 import signal
 import subprocess
@@ -15,7 +14,7 @@ import time
 import pytest
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
-from harness import power, tls
+from harness import idle, power, tls
 from harness.box import program
 from harness.cli import Cli
 from harness.kafka_front import KafkaFront
@@ -68,8 +67,7 @@ class Feed:
         return wait_until(lambda: (s := self.status())["state"] == "failing" and words in s["error"] and s, 30, lambda: str(self.status()))
 
     def threads(self):
-        tasks = f"/proc/{self.box.processes['scheduler'].pid}/task"
-        return sum(pathlib.Path(tasks, t, "comm").read_text() == "consumer\n" for t in os.listdir(tasks))
+        return idle.of_each_thread(self.box.processes["scheduler"].pid, "comm").count(b"consumer\n")
 
     def written(self, n):
         return wait_until(lambda: len(e := file_events(self.folder, self.name)) == n and e, 30, f"{n} events in files")

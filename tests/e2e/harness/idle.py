@@ -30,10 +30,18 @@ def threads_of(pid):
         return []
 
 
+def of_each_thread(pid, name):
+    """The contents of that file, for the threads that last until it is read."""
+    return [text for tid in threads_of(pid) if (text := read(f"/proc/{pid}/task/{tid}/{name}"))]
+
+
+def children(pid):
+    return [int(child) for text in of_each_thread(pid, "children") for child in text.split()]
+
+
 def programs():
     """Process ids. Of a wrapper or a supervisor, only the main thread has children."""
-    me = os.getpid()
-    found = [int(pid) for tid in threads_of(me) for pid in read(f"/proc/{me}/task/{tid}/children").split()]
+    found = children(os.getpid())
     for pid in found:
         found += map(int, read(f"/proc/{pid}/task/{pid}/children").split())
     return [

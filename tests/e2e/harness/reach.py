@@ -4,17 +4,18 @@ itself, and with the descriptors that the process has for its broker and the bus
 import contextlib
 import ctypes
 import fcntl
-import glob
 import os
 import pathlib
 import re
 import select
 import signal
 import socket
+import stat
 import struct
 import termios
 
 from .box import ROOT
+from .idle import children, of_each_thread, read
 from .wait import wait_until
 
 libc = ctypes.CDLL(None, use_errno=True)
@@ -48,12 +49,8 @@ def rights(pid):
     return found
 
 
-def children(pid):
-    return [int(c) for f in glob.glob(f"/proc/{pid}/task/*/children") for c in pathlib.Path(f).read_text().split()]
-
-
 def program_of(pid):
-    return pathlib.Path(f"/proc/{pid}/comm").read_text().strip()
+    return read(f"/proc/{pid}/comm").decode().strip()
 
 
 def memory_has(pid, secret):
@@ -75,12 +72,17 @@ class Role:
         """A copy of the process's descriptor. Both ends of a socket pair name its maker as their peer."""
         with open(os.pidfd_open(self.pid), "rb", buffering=0) as process:
             for number in sorted(map(int, os.listdir(f"/proc/{self.pid}/fd"))):
-                if os.readlink(f"/proc/{self.pid}/fd/{number}").startswith("socket:"):
-                    s = socket.socket(fileno=libc.syscall(PIDFD_GETFD, process.fileno(), number, 0))
-                    peer = struct.unpack("3i", s.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
-                    if s.type == socket.SOCK_SEQPACKET and peer[0] == self.pid:
-                        return s
-                    s.close()
+                copy = libc.syscall(PIDFD_GETFD, process.fileno(), number, 0)
+                if copy < 0:  # closed since it was listed
+                    continue
+                if not stat.S_ISSOCK(os.fstat(copy).st_mode):
+                    os.close(copy)
+                    continue
+                s = socket.socket(fileno=copy)
+                peer = struct.unpack("3i", s.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
+                if s.type == socket.SOCK_SEQPACKET and peer[0] == self.pid:
+                    return s
+                s.close()
         raise AssertionError("it has no socket to its broker")
 
     @contextlib.contextmanager
@@ -92,9 +94,9 @@ class Role:
         with self.broker_socket() as s:
 
             def rests():
-                threads = [status(t.removeprefix("/proc/"))["State"][0] for t in glob.glob(f"/proc/{self.pid}/task/*")]
+                threads = [text.rpartition(b") ")[2][:1] for text in of_each_thread(self.pid, "stat")]
                 unread = struct.unpack("i", fcntl.ioctl(s, UNREAD_BYTES, bytes(4)))[0]
-                return set(threads) == {"T"} and not unread and status(self.broker)["State"][0] == "S"
+                return set(threads) == {b"T"} and not unread and status(self.broker)["State"][0] == "S"
 
             try:
                 while True:

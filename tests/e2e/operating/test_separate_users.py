@@ -8,7 +8,7 @@ import socket
 import subprocess
 
 import pytest
-from harness import breakable, reach, tls
+from harness import breakable, idle, reach, tls
 from harness.accounts import DAEMONS, USERS, maildir, needs_accounts
 from harness.box import ROLES, Process, sanitizer_env
 from harness.cli import Cli
@@ -282,7 +282,7 @@ def test_under_the_supervisor(box):
     run.start()
 
     def roles():
-        found = {reach.program_of(pid)[10:13]: pid for pid in reach.children(run.pid)}
+        found = {reach.program_of(pid)[10:13]: pid for pid in idle.children(run.pid)}
         assert all(box.admin(role).status_of("/readyz") == 200 for role in ROLES)
         return {role: reach.Role(found[role[:3]]) for role in ROLES}
 
@@ -315,9 +315,9 @@ def test_without_it_nothing_changes(box, config):
     wait_until(lambda: box.admin("ingress").status_of("/readyz") == 200, 60, run.log.tail)
     box.submit("a@dest.example")
     box.sink.one("a@dest.example")
-    for pid in (run.pid, *reach.children(run.pid)):
+    for pid in (run.pid, *idle.children(run.pid)):
         assert user_of(box, pid) == DAEMONS and reach.rights(pid) == 1 << 10
-        assert not reach.children(pid) or pid == run.pid
+        assert not idle.children(pid) or pid == run.pid
     assert not os.path.exists(f"{box.config['runtime_dir']}/roles") and run.stop() == 0
 
 

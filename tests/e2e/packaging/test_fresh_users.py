@@ -8,7 +8,7 @@ import shutil
 import subprocess
 
 import pytest
-from harness import reach, tls
+from harness import idle, reach, tls
 from harness.box import ROLES, ROOT
 from harness.machine import HOME, KEPT, Machine, lacks
 from harness.manual import lines
@@ -38,7 +38,7 @@ FILES = {
 
 
 def descendants(pid):
-    return [p for child in reach.children(pid) for p in (child, *descendants(child))]
+    return [p for child in idle.children(pid) for p in (child, *descendants(child))]
 
 
 def roles_of(m):
