@@ -67,9 +67,13 @@ def test_results_agree_with_postfix(box, request):
     postfix = Postfix(box.address, cert, key, "none", extra=f"{MAIN_CF}smtp_tcp_port = {box.smtp_port}")
     request.addfinalizer(postfix.close)
     box.start(config=CONFIG)
-    for address, recipient in itertools.product([box.address, (postfix.host, postfix.port)], receivers):
-        with Smtp(address, timeout=60) as c:
-            c.message("", recipient, mail())
+    for recipient, r in receivers.items():
+        for address in (box.address, (postfix.host, postfix.port)):
+            with Smtp(address, timeout=60) as c:
+                c.message("", recipient, mail())
+        # Many handshakes at once can make the deliverer late, and it then tries TLS again instead of cleartext.
+        if r.offers_tls:
+            box.log("deliverer").wait("delivery", rcpt=recipient)
 
     def ours():
         return by_recipient((e["rcpt"], e["status"]) for e in box.log("deliverer").events("delivery"))
