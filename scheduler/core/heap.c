@@ -2,13 +2,27 @@
  * parent for a leftmost child. */
 #include "scheduler/core/internal.h"
 
+/* With an empty ring, the cursor is at or just before the next message. A flow that was never read goes last, or the
+ * first job would wait until all such flows were read. */
+static uint64_t next_message(const struct flow *f)
+{
+    if (f->ring_n > 0)
+        return pr_list_entry(f->ring.next, const struct job, link)->key.msg_id;
+    return f->cursor.due_ms == 0 ? UINT64_MAX : f->cursor.msg_id;
+}
+
+static bool goes_before(const struct flow *a, const struct flow *b)
+{
+    return a->heap_due != b->heap_due ? a->heap_due < b->heap_due : next_message(a) < next_message(b);
+}
+
 static struct flow *meld(struct flow *a, struct flow *b)
 {
     if (a == NULL)
         return b;
     if (b == NULL)
         return a;
-    if (b->heap_due < a->heap_due) {
+    if (goes_before(b, a)) {
         struct flow *t = a;
         a = b;
         b = t;
@@ -67,4 +81,12 @@ void sched_heap_remove(struct campaign *c, struct flow *f)
         c->root = meld(c->root, children);
     }
     f->child = f->next = f->prev = NULL;
+}
+
+void sched_heap_reorder(struct flow *f)
+{
+    if (!f->in_heap)
+        return;
+    sched_heap_remove(f->campaign, f);
+    sched_heap_insert(f->campaign, f, f->heap_due);
 }

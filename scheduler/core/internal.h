@@ -351,6 +351,8 @@ static inline bool job_active(enum sched_where state)
 /* heap.c: pairing heap of flows by heap_due */
 void sched_heap_insert(struct campaign *c, struct flow *f, uint64_t due);
 void sched_heap_remove(struct campaign *c, struct flow *f);
+/* The flow has another first job, so equally due flows may now come before it. */
+void sched_heap_reorder(struct flow *f);
 
 /* campaign.c; the flow has its queue. */
 void sched_campaign_join(struct sched *s, struct flow *f);

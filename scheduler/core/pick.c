@@ -1,4 +1,4 @@
-/* pick.c - chooses the next job of a destination: class by stride, tenant by deficit round robin, campaign in turn, flow by due time.
+/* pick.c - chooses the next job of a destination: class by stride, tenant by deficit round robin, campaign in turn, flow by due time and arrival.
  *
  *   - Stride: each class has a pass that grows by 1/weight per job; the class with the lowest pass is served. A class
  *     that was idle starts at the present pass.
@@ -51,6 +51,7 @@ static struct flow *queue_front(struct sched *s, struct queue *q, bool *ret_late
     while ((f = sched_campaign_next(q)) != NULL && f->ring_n == 0) {
         bool complete = sched_flow_load(s, f);
         sched_flow_update(s, f);
+        sched_heap_reorder(f);
         if (!complete && f->ring_n == 0) {
             *ret_later = true;
             return NULL;
@@ -127,6 +128,7 @@ static void issue(struct sched *s, struct job *j, struct credit *c)
     sched_campaign_served(f);
     pr_list_remove(&f->loaded); /* it goes to the end */
     sched_flow_update(s, f);
+    sched_heap_reorder(f);
     sched_job_to_issue(s, j, &out);
     s->act->issue(s->data, &out);
 }

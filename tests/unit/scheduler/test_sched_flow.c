@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "common/base/rng.h"
 #include "sched_shell.h"
 #include "tests/support/support.h"
 
@@ -282,6 +283,37 @@ static void test_job_keeps_the_source_that_it_was_issued_for(void **state)
     shell_free(sh);
 }
 
+/* A mailing arrives within a few milliseconds, and is divided among flows that are longer than their windows. */
+static void test_equally_due_mail_leaves_in_order(void **state)
+{
+    enum { MESSAGES = 200 };
+    (void)state;
+    for (uint32_t seed = 0; seed < 100; seed++) {
+        struct shell *sh = shell_new(NULL);
+        uint32_t flows = 2 + seed % 10, flow_of[MESSAGES];
+        uint64_t due_ms[MESSAGES];
+        struct pr_rng rng;
+        pr_rng_init(&rng, seed);
+        for (size_t i = 0; i < MESSAGES; i++) {
+            flow_of[i] = 1 + (uint32_t)pr_rng_below(&rng, flows);
+            due_ms[i] = i == 0 ? sh->now.wall.ms - MESSAGES : due_ms[i - 1] + (pr_rng_below(&rng, 40) == 0);
+        }
+        for (uint32_t flow = 1; flow <= flows; flow++) {
+            shell_flow(sh, flow, MAIL_CLASS_NORMAL, "t", "d");
+            for (size_t i = 0; i < MESSAGES; i++)
+                if (flow_of[i] == flow)
+                    shell_file(sh, flow, i, due_ms[i], 1000);
+        }
+        shell_lane(sh, 1, 2 * MESSAGES);
+        shell_credit(sh, 1, "d", 2 * MESSAGES);
+        assert_int_equal(sh->n_issues, MESSAGES);
+        for (size_t i = 0; i < MESSAGES; i++)
+            assert_int_equal(sh->issues[i].ref.msg_id, i);
+        sched_check_invariants(sh->sched);
+        shell_free(sh);
+    }
+}
+
 /* A million flows are a few hundred bytes each. */
 static void test_compact(void **state)
 {
@@ -299,6 +331,7 @@ int main(void)
         cmocka_unit_test(test_counting), cmocka_unit_test(test_late_row),     cmocka_unit_test(test_compact),
         cmocka_unit_test(test_flush_of_one_flow), cmocka_unit_test(test_demand_is_repeated),
         cmocka_unit_test(test_job_keeps_the_source_that_it_was_issued_for),
+        cmocka_unit_test(test_equally_due_mail_leaves_in_order),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
