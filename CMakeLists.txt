@@ -113,6 +113,7 @@ pr_layer(scheduler_merge scheduler/api/merge base json dep_jansson)
 pr_layer(scheduler_operations scheduler/api/operations base json client http wire scheduler_merge dep_jansson)
 pr_layer(scheduler_api scheduler/api base backup charset mime dep_openssl formats scheduler_backup json scheduler_merge scheduler_operations event_index queue_index scheduler_reputation scheduler_domains domain master customers sys mail conf client net http bus join smtp daemon wire queue replies scheduler_gate scheduler_core scheduler_state scheduler_member
          pack scheduler_objective scheduler_shard scheduler_events scheduler_erasure scheduler_stats_core scheduler_stats scheduler_bus auth handlebars dep_curl dep_jansson)
+target_link_libraries(pr_scheduler_api PRIVATE m)
 pr_layer(scheduler_node scheduler/node base backup scheduler_backup scheduler_removal scheduler_reputation master queue http scheduler_domains customers sys bus join conf client net daemon wire store raft scheduler_state scheduler_member scheduler_shard scheduler_events
          scheduler_core scheduler_erasure scheduler_journal scheduler_stats scheduler_bus scheduler_api scheduler_merge json dep_curl dep_jansson)
 

@@ -1,5 +1,7 @@
 /* Finds what holds a batch back, and when its last message will leave. Each limit on its way must pass the mail in
  * question, and the share of other mail that is served meanwhile. The limit that takes longest decides. */
+#include <math.h>
+
 #include "common/base/alloc.h"
 #include "common/conf/delivery/pool_rules.h"
 #include "common/sys/clock.h"
@@ -17,6 +19,7 @@ enum {
     TURN_MESSAGES = 8,        /* flows that take turns may be so far apart, */
     TURN_PART = 20,           /* plus this part */
     DEFERRED_PART = 10,
+    DEVIATIONS = 3, /* standard deviations that a random draw may be off */
 };
 
 /* The mail that shares a limit has the same ... */
@@ -230,6 +233,16 @@ static bool much_is_deferred(const struct estimation *e, uint64_t own)
     return json_object_get(e->batch->json, "ahead") != NULL && deferred > 0 && deferred * DEFERRED_PART >= own;
 }
 
+/* Flows that share a source leave in the order of arrival, and chance has decided how many of the others' messages
+ * came before this one. */
+static uint64_t luck_of_draw(const struct estimation *e, uint64_t place, uint64_t in_flow, uint64_t elsewhere)
+{
+    if (wait_text(e->batch->json, "drawn").len == 0)
+        return 0;
+    double ratio = (double)elsewhere / (double)in_flow, share = (double)place / (double)in_flow;
+    return (uint64_t)(DEVIATIONS * sqrt((double)place * (1 - share) * ratio * (1 + ratio)));
+}
+
 /* A flow is only in one shard. Of the campaign's other flows, the same share or the same number may go before a
  * message as of its own. At least the share goes that this number is of the longest flow. */
 static struct range work_at(const struct estimation *e, enum sharing by, uint64_t from_ms)
@@ -242,7 +255,8 @@ static struct range work_at(const struct estimation *e, enum sharing by, uint64_
         r.low = 1;
     } else if (json_object_get(json, "ahead") != NULL && in_flow > 0) {
         uint64_t elsewhere = own - PR_MIN(own, in_flow), before = elsewhere * place / in_flow;
-        uint64_t doubt = TURN_MESSAGES + before / TURN_PART + elsewhere / in_flow;
+        uint64_t luck = luck_of_draw(e, place, in_flow, elsewhere);
+        uint64_t doubt = TURN_MESSAGES + PR_MAX(before / TURN_PART, luck) + elsewhere / in_flow;
         uint64_t in_turn = PR_MIN(elsewhere, place * (own_flows(e, by, from_ms) - 1));
         uint64_t longest = longest_own_flow(e, by, from_ms);
         uint64_t least = PR_MIN(elsewhere * place / PR_MAX(longest, in_flow), in_turn);

@@ -26,7 +26,10 @@ def ask(box, reason, **question):
     def answer():
         return box.api.get("/api/v2/wait", **question)
 
-    return wait_until(lambda: (a := answer())["reason"] == reason and a, 30, answer, poll=0.1)
+    def has_settled(a):  # for a moment after mail has arrived, a warm-up's time may be unknown
+        return reason != "warmup" or a["latest_ms"] or a.get("too_large")
+
+    return wait_until(lambda: (a := answer())["reason"] == reason and has_settled(a) and a, 30, answer, poll=0.1)
 
 
 def seconds_left(answer):
@@ -179,11 +182,13 @@ def pool_of(in_days=0, **calendars):
     return {"sources": sources, "pools": [{"name": "default", "sources": list(calendars)}]}
 
 
-def test_a_message_waits_for_the_source_that_it_has_drawn(box):
-    """The mail of the wide source leaves on the first day, and most of the narrow one's on the second."""
+@pytest.mark.parametrize("draw", range(4))
+def test_a_message_waits_for_the_source_that_it_has_drawn(box, draw):
+    """The narrow source's mail moves to the wide one, and the first 111 messages leave on the first day."""
+    box.processes["scheduler"].seed += f".{draw}"
     start(box, **pool_of(in_days=1, wide=[130] * 3, narrow=[2] * 3), queue={"shards": 1})
     ids = mailing(box, "spring", 200)
-    answers = {f"spring{i}@dest.example": ask(box, "warmup", id=ids[i]) for i in range(0, 200, 3)}
+    answers = {f"spring{i}@dest.example": ask(box, "warmup", id=ids[i]) for i in (*range(0, 200, 5), *range(96, 130))}
     for total in (111, 200):
         box.stop()
         clock.set(time.time() + clock.DAY)
