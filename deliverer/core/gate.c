@@ -117,7 +117,8 @@ void dlv_gate_settle(struct dlv_lane *l, struct dlv_dest *d, pr_mono now)
     bool more = wants > d->told_wants && (d->told_wants <= d->slots || wants / 2 >= d->told_wants);
     bool none = wants == 0 && d->told_wants > 0;
     bool reach = dlv_reach_state(l, d, wants) != d->reach.told;
-    bool shrunk = d->acked_seq != d->told_ack && d->told_open > d->slots;
+    /* The slots of a lane that fails may be unused, and other deliverers wait for them. */
+    bool shrunk = d->acked_seq != d->told_ack && (d->told_open > d->slots || d->reach.told != MAIL_REACH_FINE);
     /* A new gate lends nothing more, and only one message of a rate, until all lanes have acknowledged their grants. */
     bool awaited = d->acked_seq != d->told_ack && (now.ms < d->gate->new_until.ms || l->drained);
     bool feedback = d->told_seq == 0 && has_feedback(d);

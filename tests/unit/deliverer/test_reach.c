@@ -327,6 +327,25 @@ static void test_a_lane_that_steps_back_reports_no_limit(void **state)
     assert_int_equal(refusals_reported(true), 0);
 }
 
+/* The gate keeps the slot from the other deliverers until then. */
+static void test_a_lane_that_fails_acknowledges_the_loss_of_an_unused_slot_at_once(void **state)
+{
+    struct world w;
+    (void)state;
+    begin(&w);
+    dlv_lane_demand(w.lane, 0, 5, pr_slice_str(names[0]), POOL, 4, 1, w.now);
+    run(&w, 0);
+    lend(&w, names[0], 1, MAIL_STANDING_ONE_OF_MANY);
+    dlv_lane_lacks_resolver(w.lane, true);
+    run(&w, 400);
+    assert_int_equal(asks(&w, names[0]).reach, MAIL_REACH_NOTHING);
+    lend(&w, names[0], 0, MAIL_STANDING_ONE_OF_MANY);
+    run(&w, 10);
+    assert_true(dlv_lane_gate_due(w.lane, 0, w.now));
+    assert_int_equal(asks(&w, names[0]).acked_seq, w.next_seq);
+    world_end(&w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -341,6 +360,7 @@ int main(void)
         cmocka_unit_test(test_a_new_lane_is_patient_on_a_machine_that_has_been_up_for_days),
         cmocka_unit_test(test_a_lane_probes_as_soon_as_its_resolver_is_back),
         cmocka_unit_test(test_a_lane_that_steps_back_reports_no_limit),
+        cmocka_unit_test(test_a_lane_that_fails_acknowledges_the_loss_of_an_unused_slot_at_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
