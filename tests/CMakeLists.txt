@@ -254,6 +254,7 @@ add_test(NAME sim_cluster_crowd COMMAND sim_cluster --crowd)
 add_test(NAME sim_cluster_strict COMMAND sim_cluster --strict --seed 13)
 add_test(NAME sim_cluster_bystander COMMAND sim_cluster --bystander)
 add_test(NAME sim_cluster_idle_resolver COMMAND sim_cluster --bystander --seed 1713131842) # it fails only look-ups of sites
+add_test(NAME sim_cluster_bystander_resolver COMMAND sim_cluster --bystander --trouble resolver-silent --from 101 --seeds 16)
 add_test(NAME sim_cluster_half_dead COMMAND sim_cluster --half-dead --seeds 26)
 add_test(NAME sim_cluster_paces COMMAND sim_cluster --paces --seeds 12)
 add_test(NAME sim_cluster_paces_handover COMMAND sim_cluster --paces --seed 782105539)
@@ -266,11 +267,12 @@ add_test(NAME sim_cluster_closing_domain COMMAND sim_cluster --bystander --troub
 add_test(NAME sim_cluster_slow_volumes COMMAND sim_cluster --slow-volumes --seeds 12)
 set_tests_properties(sim_cluster_reloads sim_cluster_stories sim_cluster_crowd sim_cluster_strict sim_cluster_bystander sim_cluster_paces sim_cluster_overload
     sim_cluster_half_dead sim_cluster_idle_resolver sim_cluster_paces_handover sim_cluster_paces_used_share sim_cluster_stops sim_cluster_slow_volumes
-    sim_cluster_stops_handover sim_cluster_closing_domain
+    sim_cluster_stops_handover sim_cluster_closing_domain sim_cluster_bystander_resolver
     PROPERTIES LABELS sim COST 100 TIMEOUT 600 ENVIRONMENT "${ubsan_env}")
-set_property(TEST ${long_sims} sim_cluster_crowd sim_cluster_strict sim_cluster_bystander sim_cluster_half_dead APPEND PROPERTY LABELS long)
+set_property(TEST ${long_sims} sim_cluster_crowd sim_cluster_strict sim_cluster_bystander sim_cluster_half_dead sim_cluster_bystander_resolver
+    APPEND PROPERTY LABELS long)
 set_property(TEST sim_cluster_crowd sim_cluster_strict sim_cluster_bystander sim_receivers sim_scheduler sim_quotas sim_placement sim_cluster_reloads
-    sim_cluster_half_dead sim_cluster_idle_resolver sim_cluster_overload sim_frames sim_shares sim_rates
+    sim_cluster_half_dead sim_cluster_idle_resolver sim_cluster_overload sim_frames sim_shares sim_rates sim_cluster_bystander_resolver
     APPEND PROPERTY LABELS slow)
 if(POSTRIDER_SANITIZE) # these take many times as long there
     set_property(TEST sim_cluster_stories APPEND PROPERTY LABELS slow)

@@ -3,6 +3,7 @@
 #include "common/base/alloc.h"
 #include "common/mail/address.h"
 #include "common/mail/silence.h"
+#include "deliverer/core/lag.h"
 #include "deliverer/core/way.h"
 #include "deliverer/nexthop/sts_cache.h"
 #include "deliverer/shell/connect/ways.h"
@@ -81,6 +82,9 @@ void dlv_policy_waits_expire(struct dlv_worker *w, pr_mono now)
             continue;
         bool is_first = dlv_sts_stall(w->sts, job->group.domain);
         bool no_policy = dlv_sts_outlook(w->sts, job->group.domain) == DLV_STS_NONE;
+        /* Otherwise a dead resolver would only show when the look-up of the hosts has stalled too. */
+        if (is_first && !no_policy && !dlv_lag_was_high(dlv_lane_lag(w->lane), now))
+            dlv_resolver_watch_doubt(&w->resolver_watch, w->resolver, now);
         if (no_policy || is_first || job->core.urgent || job->core.phase != DLV_PHASE_READY)
             dlv_ways_decide(w, job, no_policy);
         else
